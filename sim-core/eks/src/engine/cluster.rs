@@ -9,11 +9,11 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `node` | an instance and its Node object |
-//! | `pod` | a pod's object, containers and endpoint status |
+//! | `node` | an instance and its Node object: the Ready condition, cordons, the not-ready and unreachable taints |
+//! | `pod` | a pod's object and containers: Pending, Terminating, the Ready condition, and whether it serves traffic |
 //! | `pod_table` | the copy-on-write table of all pods |
-//! | `initial_state` | the builder of the cluster and its components at time 0 |
-//! | `handlers` | the notification of all components when a pod changes |
+//! | `initial_state` | the cluster at time 0: where pods start, and which of them start Pending |
+//! | `handlers` | the order in which the components learn that a pod has changed |
 //!
 //! Entry points: `on_pod_changed` for a state transition of a pod, `set_pod_readiness` for its Ready condition, and
 //! `update_pod` for changes that only affect traffic and metrics. Committed writes arrive through the controllers'
@@ -38,11 +38,11 @@ use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::vpc::Vpc;
 use crate::ids::{Controller, NodeId, PodId, ReplicaSetId, WorkloadId};
 use crate::model::Model;
-use crate::plan::{Plan, WorkloadKind, ZoneId};
+use crate::plan::{Plan, PlannedWorkload, WorkloadKind, ZoneId};
 use crate::spec::Spec;
 use initial_state::InitialState;
 use node::Node;
-use pod::Pod;
+use pod::{Pod, PodEndpointStatus};
 use pod_table::Pods;
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
@@ -51,6 +51,8 @@ use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 pub struct ClusterState {
     pub(crate) nodes: Vec<Node>,
     pub(crate) pods: Pods,
+    /// One entry for each workload, by workload id. StatefulSets and Jobs have one too, and so does a DaemonSet that is
+    /// behind a Service.
     pub(crate) deployments: Vec<Deployment>,
     pub(crate) replica_sets: Vec<ReplicaSet>,
     /// The state of each StatefulSet, sorted by workload id.
@@ -103,7 +105,8 @@ impl LeaderTimer {
     ) -> SimTime {
         let phase = key.draw(FIRST_TICK_OFFSET_STREAM, self as u64, u64::from(generation)).uniform();
         let startup_delay = model.parameters.controllers.wind_up;
-        now + if now == SimTime::ZERO { period } else { startup_delay.min(period) }.scaled(phase)
+        let max_delay = if now == SimTime::ZERO { period } else { startup_delay.min(period) };
+        now + max_delay.scaled(phase)
     }
 }
 
@@ -137,8 +140,7 @@ impl ClusterState {
         let daemon_set_ids: Vec<WorkloadId> =
             Spec::of(model).daemon_pod_workloads().into_iter().map(|index| WorkloadId(index as u32)).collect();
         let has_replicas = |id: u32| !starts_empty && !daemon_set_ids.contains(&WorkloadId(id));
-        let size =
-            |id: u32, planned: &crate::plan::PlannedWorkload| if has_replicas(id) { planned.replicas } else { 0 };
+        let size = |id: u32, planned: &PlannedWorkload| if has_replicas(id) { planned.replicas } else { 0 };
         let planned = || (0..).zip(&model.deployments).map(|(id, planned)| (id, planned, size(id, planned)));
         ClusterState {
             nodes: Vec::new(),
@@ -257,6 +259,19 @@ impl ClusterState {
         self.removed_pod_count += 1;
     }
 
+    /// Updates a workload's counts of listed and serving pods after the status of one pod has changed.
+    fn update_endpoint_counts(&mut self, workload: WorkloadId, before: PodEndpointStatus, after: PodEndpointStatus) {
+        let counts = &mut self.deployments[workload.index()];
+        counts.serving = counts.serving + u32::from(after.serving) - u32::from(before.serving);
+        counts.listed = counts.listed + u32::from(after.listed) - u32::from(before.listed);
+    }
+
+    /// Returns whether the loss of a pod would count as a voluntary disruption.
+    fn is_voluntarily_disrupted(&self, pod: &Pod) -> bool {
+        pod.node.is_some_and(|node| self.nodes[node.index()].is_voluntarily_disrupted())
+            || pod.is_preempted_without_fault
+    }
+
     /// Returns the StatefulSet of a workload. Panics if the workload is not a StatefulSet.
     pub(crate) fn stateful_set_mut(&mut self, workload: WorkloadId) -> &mut StatefulSet {
         let index = self.stateful_set_index(workload).expect("the workload is a StatefulSet");
@@ -308,7 +323,7 @@ fn initial_daemon_set(planned: &crate::plan::DaemonSet, starts_empty: bool) -> D
     DaemonSet::new(planned.created.is_none() && !starts_empty)
 }
 
-fn initial_replica_set(id: u32, planned: &crate::plan::PlannedWorkload, size: u32) -> ReplicaSet {
+fn initial_replica_set(id: u32, planned: &PlannedWorkload, size: u32) -> ReplicaSet {
     let mut set = ReplicaSet::new(WorkloadId(id), 0, size);
     set.is_stateful = planned.control.kind == WorkloadKind::StatefulSet;
     set
@@ -322,6 +337,6 @@ fn initial_jobs(plan: &Plan) -> Vec<Job> {
 fn initial_stateful_sets(plan: &Plan, starts_empty: bool) -> Vec<StatefulSet> {
     let all = (0..).map(WorkloadId).zip(&plan.deployments);
     let stateful = all.filter(|(_, planned)| planned.control.kind == WorkloadKind::StatefulSet);
-    let size = |planned: &crate::plan::PlannedWorkload| if starts_empty { 0 } else { planned.replicas };
+    let size = |planned: &PlannedWorkload| if starts_empty { 0 } else { planned.replicas };
     stateful.map(|(id, planned)| StatefulSet::new(id, size(planned), planned.control.is_parallel)).collect()
 }

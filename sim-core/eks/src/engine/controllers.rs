@@ -10,17 +10,36 @@
 //! Left out: rollbacks, `maxSurge` of DaemonSets, indexed Jobs, Job deadlines and failure policies, custom HPA metrics,
 //! the delay of a PodDisruptionBudget's status, and the owner garbage collector and namespace controller.
 //!
-//! | files | contents |
+//! | rule | decided in |
 //! | --- | --- |
-//! | `work_queue`, `client` | the queue and the API client of every controller |
-//! | `deployment`, `replica_set`, `scale_down`, `argo_rollout` | rollouts and replicas |
-//! | `stateful_set`, `daemon_set`, `daemon_set_view`, `job`, `cron_job` | the other workload kinds |
-//! | `pod_autoscaler` | the HorizontalPodAutoscaler and its metrics |
-//! | `endpoint_slice`, `volumes` | EndpointSlices; the attach-detach controller |
-//! | `node_lifecycle`, `taint_queue`, `taint_eviction`, `cloud_node`, `pod_gc` | the response to failed nodes |
-//! | `budgets`, `budget_view`, `budget_arithmetic`, `drain`, `quotas` | evictions and ResourceQuota admission |
-//! | `state`, `timeline_events` | the controllers' state, and policies compiled from the model; timeline events |
-//! | `handlers` | the event handlers of each controller, and the control loop that they share |
+//! | worker counts and retry backoff; `--kube-api-qps` and `--kube-api-burst` | `work_queue`; `client` |
+//! | a Deployment's `maxSurge` and `maxUnavailable`, proportional scaling | `deployment` |
+//! | `Recreate`, paused rollouts, `minReadySeconds` | `handlers/rollout` |
+//! | canary and blue-green steps of Argo Rollouts | `argo_rollout` |
+//! | slow-start batches; which pods a scale-down deletes first | `replica_set`; `scale_down` |
+//! | `podManagementPolicy`, `partition`, a StatefulSet's `maxUnavailable` | `stateful_set` |
+//! | a DaemonSet's rolling update; which nodes run its pods | `daemon_set`; `daemon_set_view` |
+//! | `parallelism`, `completions`, `backoffLimit`; `ttlSecondsAfterFinished` | `job`; `handlers/job` |
+//! | `concurrencyPolicy`, `startingDeadlineSeconds` | `handlers/cron_job` |
+//! | HPA: `minReplicas` and `maxReplicas`, several metrics | `pod_autoscaler` |
+//! | HPA: usage ratio, tolerance, unready pods and missing metrics | `pod_autoscaler/replica_calculator` |
+//! | HPA: stabilization window, `behavior` policies | `pod_autoscaler/normalizer` |
+//! | HPA: which pods have a sample, the CPU initialization period | `pod_autoscaler/metrics_server` |
+//! | EndpointSlice writes; their propagation to kube-proxy | `endpoint_slice`; `handlers/endpoint_slice` |
+//! | attach and force-detach, `maxWaitForUnmountDuration`; Multi-Attach error | `volumes`; `handlers/volumes` |
+//! | `--node-monitor-period`; `--node-monitor-grace-period` | `node_lifecycle`; `node_lifecycle/heartbeats` |
+//! | `--unhealthy-zone-threshold`, `--node-eviction-rate`, full disruption | `node_lifecycle/disruption` |
+//! | the rate-limited queue of nodes to taint; `tolerationSeconds` | `taint_queue`; `taint_eviction` |
+//! | the out-of-service taint, `kubectl delete --force` | `handlers/out_of_service` |
+//! | deletion of a terminated instance's Node | `cloud_node` |
+//! | orphaned pods, `--terminated-pod-gc-threshold` | `pod_gc` |
+//! | `disruptionsAllowed`, `unhealthyPodEvictionPolicy`, refused evictions | `budgets` |
+//! | a budget's percentages; which pods count as healthy | `budget_arithmetic`; `budget_view` |
+//! | `kubectl drain`, retries of evictions | `handlers/drain` |
+//! | ResourceQuota admission, `exceeded quota` | `quotas` |
+//!
+//! `state` holds the state of all controllers, and `timeline_events` words their events. `handlers` has a file for each
+//! controller, and `handlers/control_loop` has the loop that they share.
 //!
 //! Entry points:
 //!

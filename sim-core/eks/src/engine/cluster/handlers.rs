@@ -78,6 +78,8 @@ impl World {
         change(state);
         self.sync_pod_to_traffic(now, pod);
         self.sync_pod_cpu(now, pod);
+
+        // Find out whether faults keep the pod from answering.
         let has_pod_faults = self.faults.can_affect_pods();
         let link = if has_pod_faults { self.faults.pod_link(&self.cluster, pod) } else { PodLink::default() };
         let is_unresponsive =
@@ -90,43 +92,43 @@ impl World {
         state.is_unresponsive = is_unresponsive;
         let after = state.endpoint_status();
         self.update_pod_wait_phase(now, pod);
+
         let state = &self.cluster.pods[pod.index()];
         let timeouts = (self.model.parameters.connection.syn_retry, self.model.parameters.app_client.connect_timeout);
         let link = if is_behind_acl { link.with_added_loss(1.0) } else { link };
+        // A node agent, such as kube-proxy, has no clients, so it does not count toward availability.
         let is_agent = state.is_daemon() && !state.is_service_endpoint();
         let failing_fraction = if is_agent { 0.0 } else { link.connection_failure_rate(timeouts) };
         self.metrics.cluster_mut().set_connection_loss(now, pod, (zone, after), failing_fraction);
-        let (deployment, cause, node) = (state.deployment, state.story, state.node);
+        let (workload, cause) = (state.deployment, state.story);
         let has_changed = before != after || was_healthy != (state.is_ready() && state.is_active());
         if has_changed && !before.serving && !after.serving {
-            self.metrics.on_idle_pod_changed(&self.cluster, &self.zones, now, deployment);
+            self.metrics.on_idle_pod_changed(&self.cluster, &self.zones, now, workload);
         }
         if before == after {
             return;
         }
+
+        // The endpoint status has changed.
         if before.listed != after.listed {
-            self.api.webhooks.update_endpoint(deployment.index(), pod, after.listed);
-            self.network.coredns.update_endpoint(deployment, pod, after.listed);
+            self.api.webhooks.update_endpoint(workload.index(), pod, after.listed);
+            self.network.coredns.update_endpoint(workload, pod, after.listed);
         }
         if is_agent {
             return self.metrics.cluster_mut().on_pending_changed(now, before, after);
         }
-        let is_voluntary_disruption = node
-            .is_some_and(|node| self.cluster.nodes[node.index()].is_voluntarily_disrupted())
-            || self.cluster.pods[pod.index()].is_preempted_without_fault;
-        let workload = &mut self.cluster.deployments[deployment.index()];
-        workload.serving = workload.serving + u32::from(after.serving) - u32::from(before.serving);
-        workload.listed = workload.listed + u32::from(after.listed) - u32::from(before.listed);
+        let is_voluntary_disruption = self.cluster.is_voluntarily_disrupted(state);
+        self.cluster.update_endpoint_counts(workload, before, after);
         let (deployments, metrics) = (&self.cluster.deployments, self.metrics.cluster_mut());
         metrics.on_endpoint_changed(zone, before, after);
-        if metrics.on_pod_status_changed(now, deployment, deployments, before, after, is_voluntary_disruption) {
+        if metrics.on_pod_status_changed(now, workload, deployments, before, after, is_voluntary_disruption) {
             self.metrics.record_workloads_recovered(now, cause);
         }
         if after.serving != before.serving {
             self.metrics.on_pod_serving_changed(&self.cluster, &self.zones, now, pod, after.serving);
         }
         if after.serving && !before.serving {
-            self.metrics.finish_scale_up_during_zonal_shift(&self.network, &self.cluster, now, deployment);
+            self.metrics.finish_scale_up_during_zonal_shift(&self.network, &self.cluster, now, workload);
             self.metrics.save_startup_times_if_slowest(&self.model, &self.cluster, now, pod);
         }
     }
@@ -140,8 +142,7 @@ impl World {
             let spec = Spec::of(&self.model).workload(workload.index());
             if spec.has_bare_pods() && spec.runs_to_completion() {
                 let node = state.node.map(|node| &self.cluster.nodes[node.index()]);
-                let cause =
-                    node.filter(|it| !it.is_running() || !it.is_schedulable()).map_or(state.story, |it| it.story);
+                let cause = node.filter(|node| node.is_down_or_unschedulable()).map_or(state.story, |node| node.story);
                 let text = || format!("the bare pod {} is stopped before it has finished", spec.declared_name());
                 self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodWorkLost, workload, text);
             }
@@ -307,8 +308,10 @@ impl World {
             PodChange::Gone(previous) => previous != PodObjectState::Finished,
             _ => false,
         };
-        let node = self.cluster.pods[pod.index()].node.filter(|_| frees_resources);
-        match node {
+        if !frees_resources {
+            return;
+        }
+        match self.cluster.pods[pod.index()].node {
             Some(node) if self.scheduler.cache().is_schedulable(node) => {
                 self.requeue_unschedulable_pods(now, UnschedulableReasons::ROOM, calendar)
             }

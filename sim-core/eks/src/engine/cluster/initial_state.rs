@@ -74,6 +74,20 @@ struct PendingPods {
     tie_breaker: Draw,
 }
 
+/// The sort key of the initial placement. The fields are compared from top to bottom, and the workload with the
+/// smallest key is placed first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PlacementRank {
+    priority: Reverse<i32>,
+    has_volume_in_known_zone: Reverse<bool>,
+    eligible_nodes: u32,
+    /// The base-2 logarithm of the number of pods that fit on the largest node, so that similar sizes tie.
+    log2_pods_per_node: u32,
+    /// Whether [`objects::Objects::placed_last`] lists the workload.
+    is_placed_last: bool,
+    random: u64,
+}
+
 /// The builder of the state at time 0. It holds the cluster, and the components that know of its nodes and pods.
 pub(crate) struct InitialState {
     pub(crate) cluster: ClusterState,
@@ -138,11 +152,11 @@ impl InitialState {
 
         if model.creation.is_none() {
             let nodes = self.add_initial_nodes(model, &can_join);
-            let observed = self.add_pods_from_dump(model, &nodes);
+            let placed_from_dump = self.add_pods_from_dump(model, &nodes);
             let is_karpenter_functional = requirements.are_met(Scaler::Karpenter, self);
             let can_launch = |group: usize, zone: ZoneId| is_karpenter_functional && can_join(group, zone);
             self.load_node_pools(model, &can_launch);
-            let pending = self.add_pods_not_in_dump(model, key, &observed, &can_join);
+            let pending = self.add_pods_not_in_dump(model, key, &placed_from_dump, &can_join);
             self.scale_up_for_pending_pods(&requirements, key, pending, &can_join);
             self.add_initial_buffer_nodes(model, &can_launch);
         } else {
@@ -176,8 +190,11 @@ impl InitialState {
             let kept_count = if is_pool { observed.len() } else { observed.len().min(desired) };
             for &(index, launch) in &observed[..kept_count] {
                 let node = &model.objects.nodes[index];
-                let id = self.add_initial_node(model, launch, Some(index), can_join);
-                by_name.extend(id.filter(|_| !node.not_ready).map(|id| (node.name.as_str(), id)));
+                if let Some(id) = self.add_initial_node(model, launch, Some(index), can_join)
+                    && !node.not_ready
+                {
+                    by_name.insert(node.name.as_str(), id);
+                }
             }
             self.fill_initial_node_group(model, GroupId(group as u16), can_join);
         }
@@ -187,9 +204,8 @@ impl InitialState {
     /// Adds nodes until a node group has its desired size. Each node goes to the zone where the group has the fewest
     /// nodes. A zone whose subnet is full is skipped, and the group stays smaller if all its subnets are full.
     pub(crate) fn fill_initial_node_group(&mut self, model: &Model, group: GroupId, can_join: &impl CanJoinFn) {
-        for number in
-            self.ec2.node_groups()[group.index()].instance_count()..self.ec2.node_groups()[group.index()].desired_size()
-        {
+        let state = &self.ec2.node_groups()[group.index()];
+        for number in state.instance_count()..state.desired_size() {
             let is_full = |zone| !self.has_address_for_initial_node(model, group.index(), zone);
             let Some(zone) = self.ec2.node_groups()[group.index()].zone_to_grow(is_full) else { return };
             let offering = model.cluster.offering_of_instance(group.index(), number);
@@ -202,7 +218,7 @@ impl InitialState {
         &mut self,
         model: &Model,
         launch: Launch,
-        observed: Option<usize>,
+        index_in_dump: Option<usize>,
         can_join: &impl CanJoinFn,
     ) -> Option<NodeId> {
         self.ec2.record_launch(launch.group, launch.zone);
@@ -212,7 +228,7 @@ impl InitialState {
             return None;
         }
         let id = self.add_instance(model, Node::running(launch));
-        if let Some(index) = observed {
+        if let Some(index) = index_in_dump {
             let node = &model.objects.nodes[index];
             self.scheduler.cache_mut().initialize_last_node_from_dump(index, node.allocatable);
             // The input does not say when a NotReady node recovers, so such a node stays unschedulable for the whole
@@ -250,11 +266,8 @@ impl InitialState {
             set.add_pod(node, pod);
             set.record_readiness_change(true);
             let new = Pod::of_daemon_set(id, set.next_pod_number(), node, None).running_on(node);
-            self.cluster.pods.push(if id.index() < self.cluster.deployments.len() {
-                new.behind_service()
-            } else {
-                new
-            });
+            let is_behind_service = id.index() < self.cluster.deployments.len();
+            self.cluster.pods.push(if is_behind_service { new.behind_service() } else { new });
             self.bind_initial_pod(pod, id, node);
         }
     }
@@ -271,8 +284,8 @@ impl InitialState {
         // shows on a node, so these requests are ignored when checking that such a pod fits.
         let daemon_requests: Vec<ResourceAmounts> = (0..self.cluster.node_count())
             .map(|node| {
-                let (capacity, free) =
-                    (self.scheduler.cache().capacity_of(NodeId(node)), self.scheduler.cache().free_on(NodeId(node)));
+                let capacity = self.scheduler.cache().capacity_of(NodeId(node));
+                let free = self.scheduler.cache().free_on(NodeId(node));
                 std::array::from_fn(|kind| capacity[kind] - free[kind])
             })
             .collect();
@@ -311,10 +324,11 @@ impl InitialState {
         &mut self,
         model: &Model,
         key: RunKey,
-        observed: &[u32],
+        placed_from_dump: &[u32],
         can_join: &impl CanJoinFn,
     ) -> Vec<PendingPods> {
-        let (mut waiting, mut pending) = (self.workloads_in_reverse_placement_order(model, key, observed), Vec::new());
+        let mut waiting = self.workloads_in_reverse_placement_order(model, key, placed_from_dump);
+        let mut pending = Vec::new();
         while !waiting.is_empty() {
             // A workload with required pod affinity is postponed until matching pods are placed. If all remaining
             // workloads would be postponed, place the next one anyway.
@@ -322,9 +336,8 @@ impl InitialState {
                 state.scheduler.cache().has_affinity_to_other_workloads(workload)
                     && state.scheduler.cache_mut().search(workload).node.is_none()
             };
-            let next = waiting.iter().rposition(|(workload, ..)| !is_blocked(self, *workload));
-            let (workload, uncreated, tie_breaker) = waiting.remove(next.unwrap_or(waiting.len() - 1));
-            let mut pods = PendingPods { workload, pods: VecDeque::new(), uncreated, tie_breaker };
+            let next = waiting.iter().rposition(|pods| !is_blocked(self, pods.workload));
+            let mut pods = waiting.remove(next.unwrap_or(waiting.len() - 1));
             self.create_initial_pods(model, &mut pods, can_join);
             pending.push(pods);
         }
@@ -341,9 +354,10 @@ impl InitialState {
         mut pending: Vec<PendingPods>,
         can_join: &impl CanJoinFn,
     ) {
+        let model = requirements.model;
         // Karpenter goes first, because it reacts faster than the Cluster Autoscaler. If no pending pod fits on the
         // nodes that Karpenter has just added, Karpenter is not asked again.
-        let (model, mut should_ask_karpenter) = (requirements.model, true);
+        let mut should_ask_karpenter = true;
         while !pending.is_empty() {
             let pods = self.cluster_view(model).group_equivalent_pods(
                 pending.iter().flat_map(|workload_pods| &workload_pods.pods).map(|(pod, _)| *pod),
@@ -373,55 +387,65 @@ impl InitialState {
         let count = |pending: &[PendingPods]| {
             pending.iter().map(|pending| pending.pods.len() + pending.uncreated as usize).sum::<usize>()
         };
-        let (initial_count, mut before) = (count(pending), usize::MAX);
+        let initial_count = count(pending);
         // Repeat while pods get placed, because a pod's affinity may require a pod that comes later in the list.
-        while count(pending) < before {
-            before = count(pending);
+        let remaining_count = loop {
+            let before = count(pending);
             for workload_pods in pending.iter_mut() {
-                let PendingPods { workload, pods, tie_breaker, .. } = &mut *workload_pods;
-                let mut unplaced = VecDeque::new();
-                while let Some((pod, number)) = pods.pop_front() {
-                    match self.find_node_for_initial_pod(pod, *workload, tie_breaker) {
-                        Some(node) => self.make_initial_pod_ready(pod, *workload, number, node),
-                        // The pods of a workload differ only in their volumes. If this pod has a volume, that volume
-                        // may be the reason why it does not fit, so the next pod may still fit.
-                        None if self.cluster.volumes.of(pod).is_some() => unplaced.push_back((pod, number)),
-                        None => {
-                            pods.push_front((pod, number));
-                            break;
-                        }
-                    }
-                }
-                unplaced.into_iter().rev().for_each(|pod| pods.push_front(pod));
-                if pods.is_empty() {
+                self.place_pending_pods(workload_pods);
+                if workload_pods.pods.is_empty() {
                     self.create_initial_pods(model, workload_pods, can_join);
                 }
             }
-        }
+            if count(pending) >= before {
+                break before;
+            }
+        };
         pending.retain(|pending| !pending.pods.is_empty());
-        before < initial_count
+        remaining_count < initial_count
     }
 
-    /// Returns the workloads that have unplaced pods. The workload to place first is at the end of the list. Each
-    /// workload comes with its number of unplaced pods and its random number generator.
+    /// Starts the pending pods of one workload that fit a node. The others stay in `pending`, in the same order.
+    fn place_pending_pods(&mut self, pending: &mut PendingPods) {
+        let PendingPods { workload, pods, tie_breaker, .. } = pending;
+        let mut unplaced = VecDeque::new();
+        while let Some((pod, number)) = pods.pop_front() {
+            match self.find_node_for_initial_pod(pod, *workload, tie_breaker) {
+                Some(node) => self.make_initial_pod_ready(pod, *workload, number, node),
+                // The pods of a workload differ only in their volumes. If this pod has a volume, that volume may be the
+                // reason why it does not fit, so the next pod may still fit.
+                None if self.cluster.volumes.of(pod).is_some() => unplaced.push_back((pod, number)),
+                None => {
+                    pods.push_front((pod, number));
+                    break;
+                }
+            }
+        }
+        for pod in unplaced.into_iter().rev() {
+            pods.push_front(pod);
+        }
+    }
+
+    /// Returns the workloads that have pods to create. The workload to place first is at the end of the list.
+    /// `placed_from_dump` holds the number of pods that each workload already has.
     ///
     /// In a real cluster these pods are already running, so they should all fit. To achieve that, the pods that are
-    /// hardest to place go first. The sort keys are: higher priority, a volume in a known zone, fewer eligible nodes,
-    /// and larger requests. Ties are broken at random, except that the workloads in [`objects::Objects::placed_last`]
-    /// go after the others.
+    /// hardest to place go first: see [`PlacementRank`].
     fn workloads_in_reverse_placement_order(
         &self,
         model: &Model,
         key: RunKey,
-        observed: &[u32],
-    ) -> Vec<(WorkloadId, u32, Draw)> {
+        placed_from_dump: &[u32],
+    ) -> Vec<PendingPods> {
         let capacities = (0..self.cluster.node_count()).map(|node| self.scheduler.cache().capacity_of(NodeId(node)));
+        // Only CPU and memory, the first two resources, determine the size of a pod.
         let largest = capacities.fold([0; 2], |max, node| [max[0].max(node[0]), max[1].max(node[1])]);
-        let (mut order, replicas) = (Vec::new(), model.replicas_within_quotas());
-        for (index, observed) in observed.iter().enumerate() {
+        let replicas = model.replicas_within_quotas();
+        let mut order = Vec::new();
+        for (index, placed) in placed_from_dump.iter().enumerate() {
             let workload = WorkloadId(index as u32);
-            let pods = replicas[index].saturating_sub(*observed);
-            if pods == 0 || self.cluster.find_daemon_set(workload).is_some() {
+            let uncreated = replicas[index].saturating_sub(*placed);
+            if uncreated == 0 || self.cluster.find_daemon_set(workload).is_some() {
                 continue;
             }
             let name = model.workload_full_name(index);
@@ -429,14 +453,18 @@ impl InitialState {
             let requests = self.scheduler.cache().requests_of(workload);
             let pods_per_node =
                 (0..2).map(|kind| largest[kind] / requests[kind].max(1)).fold(MIN_SMALL_PODS_PER_NODE, i64::min);
-            let is_pinned = self.cluster.volumes.has_known_zone(workload);
-            let nodes = self.scheduler.cache().eligible_node_count(workload);
-            let tie = (model.objects.placed_last.contains(&name), draw.next_u64());
-            let rank = (Reverse(model.priority(index)), !is_pinned, nodes, pods_per_node.max(1).ilog2(), tie);
-            order.push((Reverse(rank), (workload, pods, draw)));
+            let rank = PlacementRank {
+                priority: Reverse(model.priority(index)),
+                has_volume_in_known_zone: Reverse(self.cluster.volumes.has_known_zone(workload)),
+                eligible_nodes: self.scheduler.cache().eligible_node_count(workload),
+                log2_pods_per_node: pods_per_node.max(1).ilog2(),
+                is_placed_last: model.objects.placed_last.contains(&name),
+                random: draw.next_u64(),
+            };
+            order.push((rank, PendingPods { workload, pods: VecDeque::new(), uncreated, tie_breaker: draw }));
         }
-        order.sort_by_key(|(rank, _)| *rank);
-        order.into_iter().map(|(_, workload)| workload).collect()
+        order.sort_by_key(|(rank, _)| Reverse(*rank));
+        order.into_iter().map(|(_, pods)| pods).collect()
     }
 
     /// Creates and schedules the pods of a workload that do not exist yet. An unschedulable pod joins `pending` if an
@@ -528,8 +556,8 @@ impl InitialState {
         self.bind_initial_pod(pod, workload, node);
         let set = self.cluster.deployments[workload.index()].replica_set_of(0);
         self.cluster.replica_sets[set.index()].record_readiness_change(true);
-        if let Some(volume) =
-            self.cluster.volumes.of(pod).filter(|volume| self.cluster.volumes.at(*volume).kubelet.is_none())
+        if let Some(volume) = self.cluster.volumes.of(pod)
+            && self.cluster.volumes.at(volume).kubelet.is_none()
         {
             self.cluster.volumes.at_mut(volume).initialize_as_mounted(node, self.cluster.nodes[node.index()].zone);
         }

@@ -89,7 +89,7 @@ pub struct Node {
     /// recorded as the cause of the reboot.
     pub returns_by: Cause,
     /// Unused, and always `None`. Several faults can stop the same instance, so the engine tracks these faults outside
-    /// the node.
+    /// the node. The field remains for compatibility.
     pub stopped_by: Option<u32>,
     /// Whether the node was launched to replace a node that was lost.
     pub replaces: bool,
@@ -119,6 +119,7 @@ pub struct Node {
     /// The time until which the node's CPUs are busy with starting pods.
     busy_starting_pods_until: SimTime,
     pods: Vec<PodId>,
+    /// Each image with the revision of the pod template that it was pulled for.
     cached_images: Vec<(ImageId, u32)>,
 }
 
@@ -154,13 +155,6 @@ impl Node {
             pods: Vec::new(),
             cached_images: Vec::new(),
         }
-    }
-
-    /// Queues the CPU work of starting a pod, which occupies all vCPUs for `duration`. Returns the time at which that
-    /// work is done.
-    pub fn queue_pod_start_work(&mut self, now: SimTime, duration: SimDuration) -> SimTime {
-        self.busy_starting_pods_until = self.busy_starting_pods_until.max(now) + duration;
-        self.busy_starting_pods_until
     }
 
     /// Creates a node whose kubelet is running but has not registered.
@@ -215,10 +209,12 @@ impl Node {
 
     /// Returns whether the node is Ready, is not cordoned, and has no not-ready or unreachable taint.
     pub fn is_schedulable(&self) -> bool {
-        self.ready() == Some(Ready::True)
-            && !self.has_no_schedule_taint
-            && !self.has_no_execute_taint
-            && !self.is_cordoned_or_out_of_service()
+        self.ready() == Some(Ready::True) && !self.is_tainted() && !self.is_cordoned_or_out_of_service()
+    }
+
+    /// Returns whether the node is in a state that explains the loss of one of its pods.
+    pub(crate) fn is_down_or_unschedulable(&self) -> bool {
+        !self.is_running() || !self.is_schedulable()
     }
 
     /// Returns whether the node lifecycle controller has tainted the node.
@@ -281,7 +277,8 @@ impl Node {
 
     /// Starts a graceful node shutdown. The kubelet delays the shutdown until the node's pods are terminated.
     pub fn start_graceful_shutdown(&mut self, cause: Cause) {
-        (self.is_shutting_down, self.story) = (true, cause);
+        self.is_shutting_down = true;
+        self.story = cause;
     }
 
     /// Returns whether a graceful node shutdown is in progress.
@@ -301,7 +298,8 @@ impl Node {
 
     /// Uncordons the node.
     pub fn clear_spec_unschedulable(&mut self) {
-        (self.is_spec_unschedulable, self.is_marked_for_removal) = (false, false);
+        self.is_spec_unschedulable = false;
+        self.is_marked_for_removal = false;
     }
 
     /// Records that the node is about to be cordoned by a node autoscaler or a node group update, and not by `kubectl`.
@@ -314,12 +312,12 @@ impl Node {
     /// taint of Karpenter or the Cluster Autoscaler, or the label that a node group update sets. A plain cordon is not
     /// enough. Source: aws-load-balancer-controller, `endpoint_utils.go`.
     pub(crate) fn is_excluded_from_load_balancers(&self) -> bool {
-        self.is_cordoned_for_scale_in || self.is_spec_unschedulable && self.is_marked_for_removal
+        self.is_cordoned_for_scale_in || (self.is_spec_unschedulable && self.is_marked_for_removal)
     }
 
     /// Returns whether the node is cordoned or out of service.
     pub fn is_cordoned_or_out_of_service(&self) -> bool {
-        self.is_cordoned_for_scale_in || self.is_spec_unschedulable || self.has_out_of_service_taint
+        self.is_being_emptied() || self.has_out_of_service_taint
     }
 
     /// Returns whether the loss of the node's pods counts as a voluntary disruption. This is the case if the node is
@@ -343,7 +341,8 @@ impl Node {
         self.is_cordoned_for_scale_in = true;
     }
 
-    /// Returns whether the node is cordoned for a scale-in.
+    /// Returns whether the node is cordoned for a scale-in. A `kubectl cordon` does not count: see
+    /// [`Node::is_cordoned_or_out_of_service`].
     pub fn is_cordoned(&self) -> bool {
         self.is_cordoned_for_scale_in
     }
@@ -403,13 +402,11 @@ impl Node {
         self.latest_repair_check
     }
 
-    /// Returns whether `check` is the latest repair check, and the node is still NotReady or has not joined, and is not being removed.
+    /// Returns whether `check` is the latest repair check, and the node is still NotReady or has not joined, and is not
+    /// being removed.
     pub fn needs_repair(&self, check: u32) -> bool {
         let is_not_ready = self.ready() != Some(Ready::True) && !self.is_deleted();
-        self.latest_repair_check == check
-            && is_not_ready
-            && !self.is_cordoned_for_scale_in
-            && self.instance != Instance::Terminated
+        self.latest_repair_check == check && is_not_ready && self.counts_toward_group()
     }
 
     /// Adds the NoExecute taint. Returns `false` if the node already has it, or has no Node object.
@@ -430,7 +427,9 @@ impl Node {
 
     /// Removes the not-ready and unreachable taints. The NoSchedule taint stays while the Ready condition is Unknown.
     pub fn remove_condition_taints(&mut self) {
-        self.has_no_schedule_taint &= self.ready() == Some(Ready::Unknown);
+        if self.ready() != Some(Ready::Unknown) {
+            self.has_no_schedule_taint = false;
+        }
         self.has_no_execute_taint = false;
         self.taint_generation += 1;
     }
@@ -442,6 +441,13 @@ impl Node {
             self.object = NodeObjectState::Deleted;
         }
         existed
+    }
+
+    /// Queues the CPU work of starting a pod, which occupies all vCPUs for `duration`. Returns the time at which that
+    /// work is done.
+    pub fn queue_pod_start_work(&mut self, now: SimTime, duration: SimDuration) -> SimTime {
+        self.busy_starting_pods_until = self.busy_starting_pods_until.max(now) + duration;
+        self.busy_starting_pods_until
     }
 
     /// Returns the pods that are bound to the node.

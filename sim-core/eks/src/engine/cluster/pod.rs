@@ -5,8 +5,12 @@
 
 use crate::cause::Cause;
 use crate::ids::{NodeId, WorkloadId};
+use crate::objects::pod_wait_thresholds::ORDINARY_START;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
+
+/// The workload of a removed pod's placeholder. No workload has this id.
+const NO_WORKLOAD: WorkloadId = WorkloadId(u32::MAX);
 
 /// The state of a pod's API object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +81,7 @@ pub enum PodChange {
     Gone(PodObjectState),
 }
 
-/// A set of zones.
+/// A set of zones, with one bit for each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ZoneSet(u32);
 
@@ -87,15 +91,21 @@ impl ZoneSet {
     /// The set of all zones.
     pub const ALL: ZoneSet = ZoneSet(u32::MAX);
 
-    /// Returns the set with a zone added. No AWS region has more than 32 zones.
+    /// No AWS region has more zones than the set has bits.
+    #[inline]
+    fn bit(zone: ZoneId) -> u32 {
+        1 << u32::from(zone.0).min(u32::BITS - 1)
+    }
+
+    /// Returns the set with a zone added.
     #[must_use]
     pub fn with(self, zone: ZoneId) -> Self {
-        ZoneSet(self.0 | 1 << zone.0.min(31))
+        ZoneSet(self.0 | Self::bit(zone))
     }
 
     /// Returns whether the set contains a zone.
     pub fn contains(self, zone: ZoneId) -> bool {
-        self.0 & 1 << zone.0.min(31) != 0
+        self.0 & Self::bit(zone) != 0
     }
 
     /// Returns whether the set is empty.
@@ -154,12 +164,12 @@ pub struct StartupTimes {
 /// A pod: its API object and the state of its containers.
 #[derive(Clone, Debug)]
 pub struct Pod {
-    /// The workload that the pod belongs to.
+    /// The workload that the pod belongs to, of any kind: a Deployment, StatefulSet, DaemonSet or Job.
     pub deployment: WorkloadId,
     /// The node that the pod is bound to. The scheduler sets this field as soon as it has chosen the node, before the
     /// binding is committed.
     pub node: Option<NodeId>,
-    /// The cause of the pod's creation.
+    /// The timeline event that caused the pod's creation. Later events of the pod name it as their cause.
     pub story: Cause,
     /// Whether the taint eviction controller has requested the pod's deletion.
     pub is_evicted: bool,
@@ -212,7 +222,9 @@ pub struct Pod {
     containers: Containers,
     /// The Ready condition in the API.
     is_ready: bool,
+    /// Whether up-to-date kube-proxies send traffic to the pod.
     is_in_proxy_rules: bool,
+    /// The zones whose kube-proxies still do the opposite of `is_in_proxy_rules`.
     zones_with_stale_rules: ZoneSet,
     generation: u32,
     sequence_number: u32,
@@ -220,74 +232,6 @@ pub struct Pod {
 }
 
 impl Pod {
-    /// Creates a bare pod from a row of a trace.
-    pub fn bare(workload: WorkloadId, row: u32, now: SimTime, cause: Cause) -> Self {
-        Pod { owner: Owner::Nobody(row), created: now, ..Pod::new(workload, row, cause) }
-    }
-
-    /// Creates a DaemonSet's pod for a node. `number` is the pod's sequence number within the DaemonSet.
-    pub fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
-        Pod { owner: Owner::DaemonSet(node), ..Pod::new(set, number, cause) }
-    }
-
-    /// Returns this DaemonSet pod as an endpoint of a Service, which kube-proxies use if the pod is already Ready.
-    pub(crate) fn behind_service(self) -> Self {
-        Pod { is_serving_daemon: true, is_in_proxy_rules: self.is_ready, ..self }
-    }
-
-    /// Creates the `number`th pod of a Job.
-    pub fn of_job(job: WorkloadId, number: u32, cause: Cause) -> Self {
-        Pod { owner: Owner::Job, ..Pod::new(job, number, cause) }
-    }
-
-    /// Returns this pod as running and Ready on `node`. This is used to build the initial state of a run. The pod is
-    /// not added to the endpoints of a Service.
-    pub fn running_on(self, node: NodeId) -> Self {
-        let (object, containers) = (PodObjectState::Bound, Containers::Running);
-        Pod { node: Some(node), object, containers, is_start_reported: true, is_ready: true, ..self }
-    }
-
-    /// Reverts [`Pod::running_on`], but keeps the pod bound to its node. The pod then starts the run in
-    /// ContainerCreating.
-    pub(crate) fn reset_to_container_creating(&mut self) {
-        (self.containers, self.is_start_reported, self.is_ready, self.is_in_proxy_rules) =
-            (Containers::Absent, false, false, false);
-    }
-
-    /// Returns this pod with its creation time set to `now`.
-    pub fn created_at(self, now: SimTime) -> Self {
-        Pod { created: now, ..self }
-    }
-
-    /// Returns this pod with the Fargate profile that selects it.
-    pub fn on_fargate(self, profile: Option<usize>) -> Self {
-        Pod { fargate_profile: profile.map(|index| index as u16), ..self }
-    }
-
-    /// Returns the row of the pod trace that the pod was created from, or `None` if the pod has a controller.
-    pub fn row(&self) -> Option<u32> {
-        match self.owner {
-            Owner::Nobody(row) => Some(row),
-            _ => None,
-        }
-    }
-
-    /// Returns the pod's owner.
-    pub fn owner(&self) -> Owner {
-        self.owner
-    }
-
-    /// Returns whether the pod is modeled as a Service endpoint. It then belongs to a ReplicaSet, a StatefulSet or a
-    /// DaemonSet that is behind a Service.
-    pub fn is_service_endpoint(&self) -> bool {
-        self.owner == Owner::Set || self.is_serving_daemon
-    }
-
-    /// Returns whether the pod belongs to a DaemonSet.
-    pub fn is_daemon(&self) -> bool {
-        matches!(self.owner, Owner::DaemonSet(_))
-    }
-
     /// Creates the `number`th pod of a workload, without a node.
     pub fn new(workload: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod {
@@ -328,6 +272,82 @@ impl Pod {
         }
     }
 
+    /// Creates a bare pod from a row of a trace.
+    pub fn bare(workload: WorkloadId, row: u32, now: SimTime, cause: Cause) -> Self {
+        Pod { owner: Owner::Nobody(row), created: now, ..Pod::new(workload, row, cause) }
+    }
+
+    /// Creates a DaemonSet's pod for a node. `number` is the pod's sequence number within the DaemonSet.
+    pub fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
+        Pod { owner: Owner::DaemonSet(node), ..Pod::new(set, number, cause) }
+    }
+
+    /// Returns this DaemonSet pod as an endpoint of a Service, which kube-proxies use if the pod is already Ready.
+    pub(crate) fn behind_service(self) -> Self {
+        Pod { is_serving_daemon: true, is_in_proxy_rules: self.is_ready, ..self }
+    }
+
+    /// Creates the `number`th pod of a Job.
+    pub fn of_job(job: WorkloadId, number: u32, cause: Cause) -> Self {
+        Pod { owner: Owner::Job, ..Pod::new(job, number, cause) }
+    }
+
+    /// Returns this pod as running and Ready on `node`. This is used to build the initial state of a run. The pod is
+    /// not added to the endpoints of a Service.
+    pub fn running_on(self, node: NodeId) -> Self {
+        Pod {
+            node: Some(node),
+            object: PodObjectState::Bound,
+            containers: Containers::Running,
+            is_start_reported: true,
+            is_ready: true,
+            ..self
+        }
+    }
+
+    /// Reverts [`Pod::running_on`], but keeps the pod bound to its node. The pod then starts the run in
+    /// ContainerCreating.
+    pub(crate) fn reset_to_container_creating(&mut self) {
+        self.containers = Containers::Absent;
+        self.is_start_reported = false;
+        self.is_ready = false;
+        self.is_in_proxy_rules = false;
+    }
+
+    /// Returns this pod with its creation time set to `now`.
+    pub fn created_at(self, now: SimTime) -> Self {
+        Pod { created: now, ..self }
+    }
+
+    /// Returns this pod with the Fargate profile that selects it.
+    pub fn on_fargate(self, profile: Option<usize>) -> Self {
+        Pod { fargate_profile: profile.map(|index| index as u16), ..self }
+    }
+
+    /// Returns the row of the pod trace that the pod was created from, or `None` if the pod has a controller.
+    pub fn row(&self) -> Option<u32> {
+        match self.owner {
+            Owner::Nobody(row) => Some(row),
+            _ => None,
+        }
+    }
+
+    /// Returns the pod's owner.
+    pub fn owner(&self) -> Owner {
+        self.owner
+    }
+
+    /// Returns whether the pod is modeled as a Service endpoint. It then belongs to a ReplicaSet, a StatefulSet or a
+    /// DaemonSet that is behind a Service.
+    pub fn is_service_endpoint(&self) -> bool {
+        self.owner == Owner::Set || self.is_serving_daemon
+    }
+
+    /// Returns whether the pod belongs to a DaemonSet.
+    pub fn is_daemon(&self) -> bool {
+        matches!(self.owner, Owner::DaemonSet(_))
+    }
+
     /// Creates a pod that is running on a node and is an endpoint of its Service.
     pub fn running(workload: WorkloadId, number: u32, node: NodeId) -> Self {
         Pod { is_in_proxy_rules: true, ..Pod::new(workload, number, None).running_on(node) }
@@ -335,7 +355,7 @@ impl Pod {
 
     /// Returns the placeholder that replaces a removed pod in the pod table.
     pub fn over() -> Self {
-        Pod { object: PodObjectState::Gone, ..Pod::new(WorkloadId(u32::MAX), 0, None) }
+        Pod { object: PodObjectState::Gone, ..Pod::new(NO_WORKLOAD, 0, None) }
     }
 
     /// Returns whether any kube-proxy sends traffic to the pod.
@@ -373,8 +393,7 @@ impl Pod {
     /// Returns whether the pod is Pending at `now` for any other reason than that it was just created.
     pub(crate) fn stays_pending(&self, now: SimTime) -> bool {
         let is_blocked = self.is_unschedulable || self.is_gated || self.lacks_address;
-        self.is_pending()
-            && (is_blocked || now.saturating_since(self.created) > crate::objects::pod_wait_thresholds::ORDINARY_START)
+        self.is_pending() && (is_blocked || now.saturating_since(self.created) > ORDINARY_START)
     }
 
     /// Returns whether the pod is neither finished nor deleted (`IsPodActive`).
@@ -395,8 +414,14 @@ impl Pod {
             matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.is_in_proxy_rules && is_responding && !self.is_cut_off;
         let is_client = is_responding && self.object != PodObjectState::Gone && !self.is_cut_off && !self.is_daemon();
-        let (pending, listed, outdated) = (self.is_pending(), self.is_in_proxy_rules, self.zones_with_stale_rules);
-        PodEndpointStatus { pending, listed, serving, answers: is_responding, is_client, outdated }
+        PodEndpointStatus {
+            pending: self.is_pending(),
+            listed: self.is_in_proxy_rules,
+            serving,
+            answers: is_responding,
+            is_client,
+            outdated: self.zones_with_stale_rules,
+        }
     }
 
     /// Returns the number that seeds the pod's random numbers. The number combines the workload id with the pod's
@@ -522,7 +547,8 @@ impl Pod {
         };
         self.is_in_proxy_rules = self.is_ready && !self.is_left_out;
         let changed_zones = if self.is_in_proxy_rules { ZoneSet::ALL.without(was_listed_in) } else { was_listed_in };
-        self.zones_with_stale_rules = changed_zones.without(ZoneSet::ALL.without(stale_zones));
+        let updated_zones = ZoneSet::ALL.without(stale_zones);
+        self.zones_with_stale_rules = changed_zones.without(updated_zones);
     }
 }
 

@@ -93,7 +93,9 @@ impl Pods {
 
     /// Iterates mutably over all stored pods, in no particular order. Unused entries appear as placeholder pods.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pod> {
-        self.edit_counts.iter_mut().for_each(|edits| *edits = edits.wrapping_add(1));
+        for edits in &mut self.edit_counts {
+            *edits = edits.wrapping_add(1);
+        }
         self.chunks.iter_mut().flat_map(|chunk| Arc::make_mut(chunk).iter_mut())
     }
 
@@ -124,6 +126,7 @@ impl Index<usize> for Pods {
 
     fn index(&self, index: usize) -> &Pod {
         let slot = self.slot_by_pod[index] as usize;
+        // `NO_SLOT` lies beyond the last chunk, so it needs no check of its own.
         self.chunks.get(slot / PODS_PER_CHUNK).map_or(&self.tombstone, |chunk| &chunk[slot % PODS_PER_CHUNK])
     }
 }

@@ -40,7 +40,7 @@ struct TargetReplicas {
 
 /// The inputs of a Rollout's sync.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RolloutSyncInput<'a> {
+pub(super) struct RolloutSyncInput<'a> {
     pub(super) strategy: &'a ProgressiveDelivery,
     pub(super) replicas: u32,
     pub(super) rolling_update_limits: Strategy,
@@ -51,15 +51,15 @@ pub(crate) struct RolloutSyncInput<'a> {
 impl RolloutProgress {
     /// Advances past completed steps, and resizes the ReplicaSets towards the targets of the current step. The new
     /// ReplicaSet must be the last of `replica_sets`.
-    pub(super) fn sync(&mut self, now: SimTime, spec: RolloutSyncInput<'_>, replica_sets: &mut [ReplicaSetSize]) {
+    pub(super) fn sync(&mut self, now: SimTime, input: RolloutSyncInput<'_>, replica_sets: &mut [ReplicaSetSize]) {
         let Some((new, old)) = replica_sets.split_last_mut() else { return };
-        while self.advance_if_step_complete(now, spec, *new, old) {}
-        let targets = self.target_replicas(now, spec);
-        if spec.strategy.keeps_stable {
+        while self.advance_if_step_complete(now, input, *new, old) {}
+        let targets = self.target_replicas(now, input);
+        if input.strategy.keeps_stable {
             new.wanted = targets.new;
-            resize_old_replica_sets(old, spec.stable_replica_set_index, targets.old);
+            resize_old_replica_sets(old, input.stable_replica_set_index, targets.old);
         } else {
-            scale_towards_targets(spec, targets, new, old);
+            scale_towards_targets(input, targets, new, old);
         }
     }
 
@@ -67,37 +67,38 @@ impl RolloutProgress {
     fn advance_if_step_complete(
         &mut self,
         now: SimTime,
-        spec: RolloutSyncInput<'_>,
+        input: RolloutSyncInput<'_>,
         new: ReplicaSetSize,
         old: &[ReplicaSetSize],
     ) -> bool {
-        let targets = self.target_replicas(now, spec);
+        let targets = self.target_replicas(now, input);
         let is_new_at_target = new.wanted == targets.new && new.available == targets.new;
-        let is_old_at_target = spec.strategy.keeps_stable
+        let is_old_at_target = input.strategy.keeps_stable
             || (total_replicas(old) == targets.old
                 && old.iter().all(|replica_set| replica_set.available == replica_set.wanted));
-        let is_complete = match spec.strategy.steps.get(self.step_index) {
+        let is_complete = match input.strategy.steps.get(self.step_index) {
             Some(RolloutStep::Pause(duration)) => now >= *self.pause_until.get_or_insert(now + *duration),
             Some(_) => is_new_at_target && is_old_at_target,
             None => {
                 if is_new_at_target && !self.is_promoted {
                     self.is_promoted = true;
-                    self.pause_until = spec.strategy.keeps_stable.then(|| now + spec.strategy.scale_down_delay);
+                    self.pause_until = input.strategy.keeps_stable.then(|| now + input.strategy.scale_down_delay);
                 }
                 false
             }
         };
         if is_complete {
-            (self.step_index, self.pause_until) = (self.step_index + 1, None);
+            self.step_index += 1;
+            self.pause_until = None;
         }
         is_complete
     }
 
-    fn target_replicas(&self, now: SimTime, spec: RolloutSyncInput<'_>) -> TargetReplicas {
-        let RolloutSyncInput { strategy: delivery, replicas, rolling_update_limits: bounds, .. } = spec;
+    fn target_replicas(&self, now: SimTime, input: RolloutSyncInput<'_>) -> TargetReplicas {
+        let RolloutSyncInput { strategy, replicas, rolling_update_limits, .. } = input;
         // During a pause, the canary keeps the size from the most recent step that was not a pause
         // (`GetCurrentSetWeight` upstream).
-        let size = match delivery.steps.get(..=self.step_index) {
+        let sizing_step = match strategy.steps.get(..=self.step_index) {
             Some(started_steps) => {
                 started_steps.iter().rev().find(|step| !matches!(step, RolloutStep::Pause(_))).copied()
             }
@@ -105,12 +106,12 @@ impl RolloutProgress {
         };
         let may_scale_down_old = self.is_promoted && self.pause_until.is_none_or(|until| now >= until);
         let old_replicas = if may_scale_down_old { 0 } else { replicas };
-        match size {
-            Some(RolloutStep::Weight(weight)) if delivery.keeps_stable => TargetReplicas {
+        match sizing_step {
+            Some(RolloutStep::Weight(weight)) if strategy.keeps_stable => TargetReplicas {
                 new: (u64::from(replicas) * u64::from(weight)).div_ceil(100) as u32,
                 old: old_replicas,
             },
-            Some(RolloutStep::Weight(weight)) => split_by_weight(replicas, weight, bounds.max_surge > 0),
+            Some(RolloutStep::Weight(weight)) => split_by_weight(replicas, weight, rolling_update_limits.max_surge > 0),
             Some(RolloutStep::Replicas(new)) => TargetReplicas { new, old: old_replicas },
             _ => TargetReplicas { new: 0, old: old_replicas },
         }
@@ -140,7 +141,7 @@ fn split_by_weight(replicas: u32, weight: u32, may_surge: bool) -> TargetReplica
 /// Resizes the ReplicaSets towards the targets, as far as `maxSurge` and `maxUnavailable` allow in one sync
 /// (`CalculateReplicaCountsForBasicCanary`).
 fn scale_towards_targets(
-    spec: RolloutSyncInput<'_>,
+    input: RolloutSyncInput<'_>,
     targets: TargetReplicas,
     new: &mut ReplicaSetSize,
     old: &mut [ReplicaSetSize],
@@ -150,17 +151,18 @@ fn scale_towards_targets(
     // leave the canary no room to grow within `maxSurge`.
     let assumed_available = new.available.min(new.wanted).min(targets.new) + old_size;
     let removable =
-        assumed_available.saturating_sub(spec.replicas.saturating_sub(spec.rolling_update_limits.max_unavailable));
-    let max_total = spec.replicas.saturating_add(spec.rolling_update_limits.max_surge).max(targets.new + targets.old);
+        assumed_available.saturating_sub(input.replicas.saturating_sub(input.rolling_update_limits.max_unavailable));
+    let max_total = input.replicas.saturating_add(input.rolling_update_limits.max_surge).max(targets.new + targets.old);
     let mut headroom = max_total.saturating_sub(new.wanted + old_size);
     if old_size < targets.old {
         let added = headroom.min(targets.old - old_size);
-        (old_size, headroom) = (old_size + added, headroom - added);
+        old_size += added;
+        headroom -= added;
     } else {
         old_size -= removable.min(old_size - targets.old);
     }
     new.wanted = targets.new.min(new.wanted + headroom);
-    resize_old_replica_sets(old, spec.stable_replica_set_index, old_size);
+    resize_old_replica_sets(old, input.stable_replica_set_index, old_size);
 }
 
 /// Resizes the old ReplicaSets to `size` pods in total. Only the stable ReplicaSet may grow. The other old ReplicaSets

@@ -57,11 +57,13 @@ impl<'a> BudgetView<'a> {
     pub(crate) fn budget_holding_primary(&self, pod: PodId) -> Option<BudgetId> {
         let state = &self.cluster.pods[pod.index()];
         let (budget, signal) = self.controllers.budgets.primary_protection(state.deployment)?;
-        let node = &self.cluster.nodes[state.node?.index()];
-        let is_in_pool = self.model.cluster.node_groups.get(node.group.index()).is_some_and(|it| it.pool.is_some());
-        let is_only_tainted = is_in_pool && node.is_excluded_from_load_balancers();
-        let is_moved = node.is_cordoned_or_out_of_service() && !(signal == DrainSignal::Cordon && is_only_tainted)
-            || self.cluster.is_micro_vm(state.node?);
+        let node_id = state.node?;
+        let node = &self.cluster.nodes[node_id.index()];
+        let group = self.model.cluster.node_groups.get(node.group.index());
+        // Karpenter taints a node instead of cordoning it, which an operator that watches for cordons misses.
+        let is_only_tainted = group.is_some_and(|group| group.pool.is_some()) && node.is_excluded_from_load_balancers();
+        let is_drain_missed = signal == DrainSignal::Cordon && is_only_tainted;
+        let is_moved = (node.is_cordoned_or_out_of_service() && !is_drain_missed) || self.cluster.is_micro_vm(node_id);
         (!is_moved && state.is_ready() && self.is_store_primary(pod)).then_some(budget)
     }
 

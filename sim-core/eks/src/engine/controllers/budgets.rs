@@ -114,7 +114,7 @@ impl Budgets {
         &self.budgets[budget.0 as usize].name
     }
 
-    /// Returns the budget that protects the primary of a workload's store, and what makes the operator move the primary.
+    /// Returns the budget that protects the primary of a workload's store, and what makes the operator move it.
     pub(super) fn primary_protection(&self, workload: WorkloadId) -> Option<(BudgetId, DrainSignal)> {
         let signal = |id: &BudgetId| Some((*id, self.budgets[id.0 as usize].protects_primary_until?));
         self.for_workload(workload).iter().find_map(signal)
@@ -159,7 +159,9 @@ impl Budgets {
     /// `pkg/controller/disruption/disruption.go`.
     fn status(&self, budget: BudgetId, counts: impl Fn(WorkloadId) -> WorkloadPodCounts) -> BudgetStatus {
         let budget = &self.budgets[budget.0 as usize];
-        let (mut pods, mut healthy, mut scale) = (0, 0, Some(0));
+        let (mut pods, mut healthy) = (0, 0);
+        // The sum of the desired replicas, or `None` if a controller has no `scale` subresource.
+        let mut scale = Some(0);
         // Kubernetes finds a budget's controllers through the pods that the budget selects. A workload without pods
         // therefore adds nothing to the expected pod count.
         for workload in budget.workloads.iter().map(|id| counts(*id)).filter(|workload| workload.pods > 0) {

@@ -34,23 +34,19 @@ impl<T> ControllerClient<T> {
     /// bursts of up to `burst`. Two requests are at least `min_interval` apart. A failed request is retried after
     /// `retry_delay`.
     pub fn new(rate: f64, burst: u64, retry_delay: SimDuration, min_interval: SimDuration) -> Self {
-        let rate_limiter = TokenBucket::per_second(rate, burst);
-        let (queued_requests, pending_retries, earliest_next_send) = (VecDeque::new(), VecDeque::new(), SimTime::ZERO);
-        let (timer_at, in_flight, max_in_flight) = (None, 0, u32::MAX);
-        let (queued_total, sent_total, dropped_total) = (0, 0, 0);
         ControllerClient {
-            rate_limiter,
+            rate_limiter: TokenBucket::per_second(rate, burst),
             retry_delay,
             min_interval,
-            queued_requests,
-            pending_retries,
-            earliest_next_send,
-            timer_at,
-            in_flight,
-            max_in_flight,
-            queued_total,
-            sent_total,
-            dropped_total,
+            queued_requests: VecDeque::new(),
+            pending_retries: VecDeque::new(),
+            earliest_next_send: SimTime::ZERO,
+            timer_at: None,
+            in_flight: 0,
+            max_in_flight: u32::MAX,
+            queued_total: 0,
+            sent_total: 0,
+            dropped_total: 0,
         }
     }
 
@@ -84,25 +80,26 @@ impl<T> ControllerClient<T> {
             return None;
         }
         self.earliest_next_send = now + self.min_interval;
-        let next = self.queued_requests.pop_front();
-        self.sent_total += u64::from(next.is_some());
-        self.in_flight += u32::from(next.is_some());
-        next
+        self.sent_total += 1;
+        self.in_flight += 1;
+        self.queued_requests.pop_front()
     }
 
     /// Returns whether a new request would be sent immediately.
     pub(crate) fn can_send_immediately(&self, now: SimTime) -> bool {
         let is_free =
             self.queued_requests.is_empty() && self.pending_retries.is_empty() && !self.is_at_in_flight_limit();
-        is_free && now >= self.earliest_next_send && { self.rate_limiter }.take(now).is_ok()
+        let mut limiter_copy = self.rate_limiter;
+        is_free && now >= self.earliest_next_send && limiter_copy.take(now).is_ok()
     }
 
     /// Counts a request that was simulated without going through the queue, and that has already completed. Takes a
     /// rate limiter token for the request. Panics if no token is available.
     pub(crate) fn count_unqueued_request(&mut self, now: SimTime) {
         self.rate_limiter.take(now).expect("the rate limiter has a token");
-        (self.queued_total, self.sent_total, self.earliest_next_send) =
-            (self.queued_total + 1, self.sent_total + 1, now + self.min_interval);
+        self.queued_total += 1;
+        self.sent_total += 1;
+        self.earliest_next_send = now + self.min_interval;
     }
 
     /// Records that a sent request has completed.
@@ -118,16 +115,19 @@ impl<T> ControllerClient<T> {
     /// Sets the client's timer to the time at which the next request may be sent, and returns that time. The caller
     /// must schedule an event for that time. Returns `None` if no new event is needed.
     pub fn set_timer(&mut self, now: SimTime) -> Option<SimTime> {
-        let token_available_at = { self.rate_limiter }.take(now).err().unwrap_or(now);
+        let mut limiter_copy = self.rate_limiter;
+        let token_available_at = limiter_copy.take(now).err().unwrap_or(now);
         let next = match (self.queued_requests.is_empty(), self.pending_retries.front()) {
             _ if self.is_at_in_flight_limit() => return None, // The next response resumes sending.
             (false, _) => token_available_at.max(self.earliest_next_send),
             (true, Some((retry_at, _))) => *retry_at,
             (true, None) => return None,
         };
-        let must_set = self.timer_at.is_none_or(|set| set > next);
-        self.timer_at = if must_set { Some(next) } else { self.timer_at };
-        must_set.then_some(next)
+        if self.timer_at.is_some_and(|timer_at| timer_at <= next) {
+            return None;
+        }
+        self.timer_at = Some(next);
+        Some(next)
     }
 
     /// Clears the timer and returns `true` if the timer is set for `now`. Otherwise returns `false`, which means that
@@ -147,11 +147,14 @@ impl<T> ControllerClient<T> {
 
     /// Drops all queued requests and refills the rate limiter. This is needed when the controller gets a new leader.
     pub fn clear(&mut self, rate: f64, burst: u64) {
-        let (queued_total, sent_total, dropped_total) =
-            (self.queued_total, self.sent_total, self.dropped_total + self.len() as u64);
-        let new =
-            ControllerClient::new(rate, burst, self.retry_delay, self.min_interval).with_workers(self.max_in_flight);
-        *self = ControllerClient { queued_total, sent_total, dropped_total, ..new };
+        let new = ControllerClient::new(rate, burst, self.retry_delay, self.min_interval);
+        *self = ControllerClient {
+            max_in_flight: self.max_in_flight,
+            queued_total: self.queued_total,
+            sent_total: self.sent_total,
+            dropped_total: self.dropped_total + self.len() as u64,
+            ..new
+        };
     }
 
     /// Returns a consistency check of the request counts: every request that was queued must have been sent, been

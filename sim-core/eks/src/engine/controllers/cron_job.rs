@@ -31,8 +31,8 @@ impl CronJobs {
     pub(super) fn new(model: &Model) -> Self {
         let mut cron_jobs = CronJobs::default();
         let mut by_name = BTreeMap::new();
-        for (index, job) in model.deployments.iter().enumerate().filter(|(_, workload)| workload.control.job.is_some())
-        {
+        let jobs = model.deployments.iter().enumerate().filter(|(_, workload)| workload.control.job.is_some());
+        for (index, job) in jobs {
             let Some(spec) = Spec::of(model).workload(index).cron_job() else { continue };
             let owner = *by_name.entry((&job.namespace, &spec.name)).or_insert_with(|| {
                 cron_jobs.states.push(CronJobState { spec: spec.clone(), latest_job: None, due_job: None });

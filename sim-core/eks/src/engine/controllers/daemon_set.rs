@@ -25,8 +25,12 @@ enum NodePodState {
     HasPod(PodId),
 }
 
-/// The DaemonSet's status: the number of pods, and the number of Ready pods.
-type DaemonSetStatus = (u32, u32);
+/// The pod counts in a DaemonSet's status.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct DaemonSetStatus {
+    pods: u32,
+    ready: u32,
+}
 
 /// A DaemonSet.
 #[derive(Clone, Debug)]
@@ -68,9 +72,9 @@ impl DaemonSet {
             nodes_with_outdated_pod: BTreeSet::new(),
             nodes_with_deleting_pod: BTreeSet::new(),
             rollout_started_at: None,
-            current_counts: (0, 0),
-            counts_at_sync_start: (0, 0),
-            status: (0, 0),
+            current_counts: DaemonSetStatus::default(),
+            counts_at_sync_start: DaemonSetStatus::default(),
+            status: DaemonSetStatus::default(),
             created_pod_count: 0,
             creations_left_in_sync: 0,
             batch_size: 0,
@@ -87,9 +91,15 @@ impl DaemonSet {
     /// Marks a node that may need a pod. The next sync checks the node.
     pub fn queue_node_check(&mut self, node: NodeId) {
         if matches!(self.pod_state_by_node[node.index()], NodePodState::NoPod | NodePodState::Creating) {
-            self.desired_pod_count += u32::from(self.pod_state_by_node[node.index()] == NodePodState::NoPod);
-            self.pod_state_by_node[node.index()] = NodePodState::NeedsCheck;
+            self.set_desired_pod_state(node, NodePodState::NeedsCheck);
             self.nodes_to_check.push_back(node);
+        }
+    }
+
+    /// Sets the state of a node that should run a pod. The node counts as desired from when it leaves `NoPod`.
+    fn set_desired_pod_state(&mut self, node: NodeId, state: NodePodState) {
+        if std::mem::replace(&mut self.pod_state_by_node[node.index()], state) == NodePodState::NoPod {
+            self.desired_pod_count += 1;
         }
     }
 
@@ -107,7 +117,7 @@ impl DaemonSet {
     }
 
     pub(super) fn ready_pod_count(&self) -> u32 {
-        self.current_counts.1
+        self.current_counts.ready
     }
 
     /// Returns the number of nodes that should run a pod.
@@ -127,9 +137,8 @@ impl DaemonSet {
 
     /// Records a pod that was created for a node.
     pub fn add_pod(&mut self, node: NodeId, pod: PodId) {
-        self.desired_pod_count += u32::from(self.pod_state_by_node[node.index()] == NodePodState::NoPod);
-        self.pod_state_by_node[node.index()] = NodePodState::HasPod(pod);
-        self.current_counts.0 += 1;
+        self.set_desired_pod_state(node, NodePodState::HasPod(pod));
+        self.current_counts.pods += 1;
     }
 
     /// Records that the pod on a node was removed.
@@ -138,12 +147,12 @@ impl DaemonSet {
         self.desired_pod_count -= 1;
         self.nodes_with_outdated_pod.remove(&node);
         self.nodes_with_deleting_pod.remove(&node);
-        self.current_counts.0 -= 1;
+        self.current_counts.pods -= 1;
     }
 
     /// Records that a pod became Ready or unready.
     pub fn record_readiness_change(&mut self, ready: bool) {
-        self.current_counts.1 = if ready { self.current_counts.1 + 1 } else { self.current_counts.1 - 1 };
+        self.current_counts.ready = if ready { self.current_counts.ready + 1 } else { self.current_counts.ready - 1 };
     }
 
     /// Sets the DaemonSet's status to the current pod counts. This is used at the start of a run.
@@ -169,8 +178,10 @@ impl DaemonSet {
     pub fn start_sync(&mut self, burst: u32) {
         self.counts_at_sync_start = self.current_counts;
         self.nodes_left_in_sync = self.nodes_to_check.len();
-        (self.creations_left_in_sync, self.batch_size, self.requests_in_flight, self.has_failed_request) =
-            (burst, 1, 0, false);
+        self.creations_left_in_sync = burst;
+        self.batch_size = 1;
+        self.requests_in_flight = 0;
+        self.has_failed_request = false;
     }
 
     /// Returns the nodes that get a pod in the next slow-start batch. Nodes for which `should_run` is false are
@@ -185,11 +196,11 @@ impl DaemonSet {
             if self.pod_state_by_node[node.index()] != NodePodState::NeedsCheck {
                 continue;
             }
-            self.pod_state_by_node[node.index()] =
-                if should_run(node) { NodePodState::Creating } else { NodePodState::NoPod };
-            if self.pod_state_by_node[node.index()] == NodePodState::Creating {
+            if should_run(node) {
+                self.pod_state_by_node[node.index()] = NodePodState::Creating;
                 nodes.push(node);
             } else {
+                self.pod_state_by_node[node.index()] = NodePodState::NoPod;
                 self.desired_pod_count -= 1;
             }
         }
@@ -225,19 +236,21 @@ impl DaemonSet {
         }
         let states = &self.pod_state_by_node;
         let still_ready = |node: &&NodeId| matches!(states[node.index()], NodePodState::HasPod(pod) if is_ready(pod));
-        let unavailable = self.desired_pod_count - self.current_counts.1
+        let unavailable = self.desired_pod_count - self.current_counts.ready
             + self.nodes_with_deleting_pod.iter().filter(still_ready).count() as u32;
         let mut budget = max_unavailable.saturating_sub(unavailable);
         let mut pods = Vec::new();
         self.nodes_with_outdated_pod.retain(|node| {
             let NodePodState::HasPod(pod) = states[node.index()] else { return false };
-            let is_deleted = !is_ready(pod) || budget > 0;
-            if is_deleted {
-                budget -= u32::from(is_ready(pod));
-                pods.push(pod);
-                self.nodes_with_deleting_pod.insert(*node);
+            if is_ready(pod) {
+                if budget == 0 {
+                    return true;
+                }
+                budget -= 1;
             }
-            !is_deleted
+            pods.push(pod);
+            self.nodes_with_deleting_pod.insert(*node);
+            false
         });
         pods
     }
@@ -247,7 +260,7 @@ impl DaemonSet {
     pub fn finish_rollout_if_complete(&mut self) -> Option<SimTime> {
         let is_complete = self.nodes_with_outdated_pod.is_empty()
             && self.nodes_with_deleting_pod.is_empty()
-            && self.status == (self.desired_pod_count, self.desired_pod_count);
+            && self.status == DaemonSetStatus { pods: self.desired_pod_count, ready: self.desired_pod_count };
         if is_complete { self.rollout_started_at.take() } else { None }
     }
 
@@ -266,7 +279,9 @@ impl DaemonSet {
     /// Returns whether the sync has to update the DaemonSet's status. If so, the status update is counted as in flight.
     pub fn start_status_update_if_needed(&mut self) -> bool {
         let has_changed = self.counts_at_sync_start != self.status;
-        self.requests_in_flight += u32::from(has_changed);
+        if has_changed {
+            self.requests_in_flight += 1;
+        }
         has_changed
     }
 

@@ -13,18 +13,18 @@ use crate::ids::ReplicaSetId;
 use crate::objects::Rollout;
 use sim_kernel::SimTime;
 
-/// A Deployment.
+/// A Deployment. Workloads of other kinds use this type too, for their desired replicas and their endpoint counts.
 #[derive(Clone, Debug)]
 pub struct Deployment {
     /// The number of pods that kube-proxies send traffic to.
     pub listed: u32,
     /// The number of pods that kube-proxies send traffic to and that respond.
     pub serving: u32,
-    /// Unused: the taint eviction controller reads the tolerations directly.
+    /// Always `false`, and kept only for compatibility. The taint eviction controller reads the tolerations directly.
     pub tolerates_unreachable: bool,
-    /// Unused: the taint eviction controller reads the tolerations directly.
+    /// Always `false`, and kept only for compatibility. The taint eviction controller reads the tolerations directly.
     pub tolerates_not_ready: bool,
-    /// The cause of the latest pod loss, scaling or update.
+    /// The timeline event of the latest pod loss, scaling or update. The controllers' requests name it as their cause.
     pub story: Cause,
     desired_replicas: u32,
     /// The desired replicas at the last sync.
@@ -68,45 +68,47 @@ impl Strategy {
     /// rounded up, and `max_unavailable` is rounded down. If both results are 0, `max_unavailable` becomes 1.
     pub fn of(replicas: u32, max_surge: f64, max_unavailable: f64) -> Self {
         let pods = |fraction: f64| f64::from(replicas) * fraction;
-        let (max_surge, max_unavailable) = (pods(max_surge).ceil() as u32, pods(max_unavailable).floor() as u32);
+        Strategy::allowing_progress(pods(max_surge).ceil() as u32, pods(max_unavailable).floor() as u32)
+    }
+
+    /// Raises `max_unavailable` to 1 if both bounds are 0, because the rollout could otherwise replace no pod.
+    fn allowing_progress(max_surge: u32, max_unavailable: u32) -> Self {
         let is_stuck = max_surge == 0 && max_unavailable == 0;
-        Strategy { max_surge, max_unavailable: max_unavailable + u32::from(is_stuck) }
+        Strategy { max_surge, max_unavailable: if is_stuck { 1 } else { max_unavailable } }
     }
 
     /// Converts a rollout's `maxSurge` and `maxUnavailable` to numbers of pods (`ResolveFenceposts`).
     pub(super) fn from_rollout(replicas: u32, rollout: &Rollout) -> Self {
         let max_surge = rollout.max_surge.map(|amount| amount.to_pod_count(replicas, f64::ceil));
         let max_unavailable = rollout.max_unavailable.map(|amount| amount.to_pod_count(replicas, f64::floor));
-        Strategy { max_surge: 0, max_unavailable: 0 }.with(max_surge, max_unavailable)
+        Strategy::allowing_progress(max_surge.unwrap_or(0), max_unavailable.unwrap_or(0))
     }
 
     /// Overrides `max_surge` and `max_unavailable` with the arguments that are `Some`. If both results are 0,
     /// `max_unavailable` becomes 1.
     pub fn with(self, max_surge: Option<u32>, max_unavailable: Option<u32>) -> Self {
-        let max_surge = max_surge.unwrap_or(self.max_surge);
-        let max_unavailable = max_unavailable.unwrap_or(self.max_unavailable);
-        let is_stuck = max_surge == 0 && max_unavailable == 0;
-        Strategy { max_surge, max_unavailable: max_unavailable + u32::from(is_stuck) }
+        Strategy::allowing_progress(
+            max_surge.unwrap_or(self.max_surge),
+            max_unavailable.unwrap_or(self.max_unavailable),
+        )
     }
 }
 
 impl Deployment {
     /// Creates a Deployment with its first ReplicaSet.
     pub fn new(replicas: u32, set: ReplicaSetId) -> Self {
-        let (status, observed) = (Status::default(), Status::default());
-        let cause = None;
         Deployment {
             listed: 0,
             serving: 0,
             tolerates_unreachable: false,
             tolerates_not_ready: false,
-            story: cause,
+            story: None,
             desired_replicas: replicas,
             replicas_at_last_sync: replicas,
             is_status_stale: false,
             replica_sets: vec![set],
-            status,
-            status_at_sync_start: observed,
+            status: Status::default(),
+            status_at_sync_start: Status::default(),
             requests_in_flight: 0,
             has_failed_request: false,
             needs_new_replica_set: false,
@@ -162,7 +164,7 @@ impl Deployment {
 
     /// Returns the start time of the rollout in progress, once its new ReplicaSet exists.
     pub fn rollout_since(&self) -> Option<SimTime> {
-        self.rollout_started_at.filter(|_| !self.needs_new_replica_set)
+        if self.needs_new_replica_set { None } else { self.rollout_started_at }
     }
 
     /// Returns the start time of the rollout in progress, even if its new ReplicaSet does not exist yet.
@@ -194,7 +196,8 @@ impl Deployment {
     /// Starts a sync. `observed` is the sum of the statuses of the Deployment's ReplicaSets.
     pub fn start_sync(&mut self, observed: Status) {
         self.status_at_sync_start = observed;
-        (self.requests_in_flight, self.has_failed_request) = (0, false);
+        self.requests_in_flight = 0;
+        self.has_failed_request = false;
     }
 
     /// Adds `requests` to the number of requests that the current sync has in flight.
@@ -230,7 +233,7 @@ impl Deployment {
     }
 
     /// Runs one step of a rolling update, and calls `scale` for each ReplicaSet whose size changes. The new ReplicaSet
-    /// must be the last element of `replica_sets`.
+    /// must be the last element of `replica_sets`. Follows `rolloutRolling`.
     pub fn roll(
         &self,
         replica_sets: &mut [ReplicaSetSize],
@@ -239,13 +242,12 @@ impl Deployment {
     ) {
         let Some((new, old)) = replica_sets.split_last_mut() else { return };
         let total = new.wanted + sum_over_replica_sets(old, |replica_set| replica_set.wanted);
-        let size = match old.iter().any(|replica_set| replica_set.wanted > 0) {
-            false => self.desired_replicas,
-            true if new.wanted >= self.desired_replicas => self.desired_replicas,
-            true => {
-                let headroom = self.desired_replicas.saturating_add(strategy.max_surge).saturating_sub(total);
-                new.wanted + headroom.min(self.desired_replicas - new.wanted)
-            }
+        let has_old_replicas = old.iter().any(|replica_set| replica_set.wanted > 0);
+        let size = if has_old_replicas && new.wanted < self.desired_replicas {
+            let headroom = self.desired_replicas.saturating_add(strategy.max_surge).saturating_sub(total);
+            new.wanted + headroom.min(self.desired_replicas - new.wanted)
+        } else {
+            self.desired_replicas
         };
         if size != new.wanted {
             return scale(new.set, size); // The next sync scales down the old ReplicaSets.
@@ -307,17 +309,16 @@ pub(super) fn scale_proportionally(
         i64::from(max_total) - i64::from(sum_over_replica_sets(replica_sets, |replica_set| replica_set.wanted));
     // The largest ReplicaSet is scaled first. Among equal sizes, a scale-up starts with the newest and a scale-down
     // with the oldest.
-    if remaining > 0 {
+    let is_growing = remaining > 0;
+    if is_growing {
         active.reverse();
     }
     active.sort_by_key(|index| std::cmp::Reverse(replica_sets[*index].wanted));
     let resized = |size: u32, change: i64| (i64::from(size) + change).max(0) as u32;
-    let is_growing = remaining > 0;
     for &index in &active {
         let size = replica_sets[index].wanted;
-        let proportional_change = (f64::from(size) * f64::from(max_total) / f64::from(previous_max_total.max(1)))
-            .round() as i64
-            - i64::from(size);
+        let proportional_size = f64::from(size) * f64::from(max_total) / f64::from(previous_max_total.max(1));
+        let proportional_change = proportional_size.round() as i64 - i64::from(size);
         let change = match remaining {
             0 => 0,
             _ if is_growing => proportional_change.min(remaining),
@@ -326,6 +327,7 @@ pub(super) fn scale_proportionally(
         replica_sets[index].wanted = resized(size, change);
         remaining -= change;
     }
+    // The largest ReplicaSet takes what the rounding has left over.
     replica_sets[active[0]].wanted = resized(replica_sets[active[0]].wanted, remaining);
 }
 

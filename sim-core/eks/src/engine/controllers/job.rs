@@ -4,7 +4,8 @@
 //! a backoff that doubles with each consecutive failure. The Job fails once its pod failures exceed `backoffLimit`.
 //! Pods are created in slow-start batches of 1, 2, 4 and so on.
 //!
-//! Left out: indexed Jobs, success policies, failure policies other than one that ignores disruptions, active deadlines.
+//! Left out: indexed Jobs, success policies, active deadlines, and failure policies other than one that ignores
+//! disruptions.
 
 use crate::cause::Cause;
 use crate::ids::{PodId, WorkloadId};
@@ -48,8 +49,13 @@ pub struct Backoff {
     pub max: SimDuration,
 }
 
-/// The Job's status: the numbers of active, succeeded and failed pods.
-type JobStatus = (u32, u32, u32);
+/// The pod counts in a Job's status.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct JobStatus {
+    active: u32,
+    succeeded: u32,
+    failed: u32,
+}
 
 /// The Job controller's state for one Job.
 #[derive(Clone, Debug)]
@@ -101,8 +107,8 @@ impl Job {
             failed_pod_count: 0,
             consecutive_failures: 0,
             last_failure_at: SimTime::ZERO,
-            status_at_sync_start: (0, 0, 0),
-            stored_status: (0, 0, 0),
+            status_at_sync_start: JobStatus::default(),
+            stored_status: JobStatus::default(),
             pods_left_to_create: 0,
             next_batch_size: 0,
             requests_in_flight: 0,
@@ -115,8 +121,8 @@ impl Job {
         self.phase
     }
 
-    /// Returns the time from the Job's creation until it succeeded, or else until `end`, and whether it succeeded. Returns
-    /// `None` for a Job that was never created.
+    /// Returns the time from the Job's creation until it succeeded, or else until `end`, and whether it succeeded.
+    /// Returns `None` for a Job that was never created.
     pub(crate) fn completion_time(&self, end: SimTime) -> Option<(SimDuration, bool)> {
         let was_created = self.phase != Phase::Absent || self.succeeded_pod_count + self.failed_pod_count > 0;
         let until = self.completed_at.or(was_created.then_some(end))?;
@@ -160,13 +166,16 @@ impl Job {
             return true; // A finished Job deletes its remaining pods and does not count them.
         }
         if succeeded {
-            (self.succeeded_pod_count, self.consecutive_failures) = (self.succeeded_pod_count + 1, 0);
+            self.succeeded_pod_count += 1;
+            self.consecutive_failures = 0;
         } else {
-            (self.failed_pod_count, self.consecutive_failures, self.last_failure_at) =
-                (self.failed_pod_count + 1, self.consecutive_failures + 1, now);
+            self.failed_pod_count += 1;
+            self.consecutive_failures += 1;
+            self.last_failure_at = now;
         }
         if self.succeeded_pod_count >= self.completions {
-            (self.phase, self.completed_at) = (Phase::Complete(now), Some(now));
+            self.phase = Phase::Complete(now);
+            self.completed_at = Some(now);
         } else if self.failed_pod_count > self.backoff_limit {
             self.phase = Phase::Failed(now);
         }
@@ -174,7 +183,7 @@ impl Job {
     }
 
     /// Records the end of a pod that the `podFailurePolicy` ignores. Returns `false` if its end was already recorded.
-    pub(crate) fn ignore_failure(&mut self, pod: PodId) -> bool {
+    pub(super) fn ignore_failure(&mut self, pod: PodId) -> bool {
         self.active_pod_ids.remove(&pod) && self.finished_pod_ids.insert(pod)
     }
 
@@ -185,9 +194,15 @@ impl Job {
 
     /// Starts a sync of the Job and returns the action to take.
     pub fn sync(&mut self, now: SimTime, backoff: Backoff) -> Action {
-        self.status_at_sync_start = (self.active_pod_ids.len() as u32, self.succeeded_pod_count, self.failed_pod_count);
-        (self.pods_left_to_create, self.next_batch_size, self.requests_in_flight, self.has_failed_request) =
-            (0, 1, 0, false);
+        self.status_at_sync_start = JobStatus {
+            active: self.active_pod_ids.len() as u32,
+            succeeded: self.succeeded_pod_count,
+            failed: self.failed_pod_count,
+        };
+        self.pods_left_to_create = 0;
+        self.next_batch_size = 1;
+        self.requests_in_flight = 0;
+        self.has_failed_request = false;
         match self.phase {
             Phase::Absent => Action::Nothing,
             Phase::Complete(_) | Phase::Failed(_) if self.active_pod_ids.is_empty() => Action::Nothing,
@@ -195,13 +210,13 @@ impl Job {
             Phase::Running => {
                 let missing = self.desired_active_pods().saturating_sub(self.active_pod_ids.len() as u32);
                 let until = self.last_failure_at + self.backoff_delay(backoff);
-                match (missing, self.consecutive_failures > 0 && now < until) {
-                    (0, _) => Action::Nothing,
-                    (_, true) => Action::Wait(until),
-                    (missing, false) => {
-                        self.pods_left_to_create = missing;
-                        Action::Create(missing)
-                    }
+                if missing == 0 {
+                    Action::Nothing
+                } else if self.consecutive_failures > 0 && now < until {
+                    Action::Wait(until)
+                } else {
+                    self.pods_left_to_create = missing;
+                    Action::Create(missing)
                 }
             }
         }
@@ -213,7 +228,9 @@ impl Job {
     }
 
     fn backoff_delay(&self, backoff: Backoff) -> SimDuration {
-        let doubled = backoff.base.as_nanos().saturating_mul(1 << self.consecutive_failures.saturating_sub(1).min(32));
+        // The limit of 32 doublings only keeps the shift from overflowing.
+        let doublings = self.consecutive_failures.saturating_sub(1).min(32);
+        let doubled = backoff.base.as_nanos().saturating_mul(1 << doublings);
         SimDuration::from_nanos(doubled).min(backoff.max)
     }
 
@@ -243,7 +260,9 @@ impl Job {
     /// that update as an API request in flight.
     pub fn start_status_update_if_needed(&mut self) -> bool {
         let has_changed = self.status_at_sync_start != self.stored_status;
-        self.requests_in_flight += u32::from(has_changed);
+        if has_changed {
+            self.requests_in_flight += 1;
+        }
         has_changed
     }
 

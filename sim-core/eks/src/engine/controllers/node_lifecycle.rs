@@ -5,15 +5,16 @@
 //! period starts at the first pass that sees its latest heartbeat. Only a pass can find that the grace period has
 //! expired.
 //!
-//! To save time, the simulator does not visit every node in a pass. The nodes are kept in a linked list that is sorted
-//! by last heartbeat, and a pass reads only the nodes with the oldest heartbeats. The start of a grace period is not
-//! stored, but computed from the times of past passes.
+//! `heartbeats` finds the nodes whose grace period has expired, and `disruption` decides the state and the eviction
+//! rate of each zone.
 //!
-//! Zone states, eviction rates, the replacement of rate limiters and the handling of full disruption follow
-//! `handleDisruption` in `pkg/controller/nodelifecycle/node_lifecycle_controller.go`. A pass waits for its API requests
-//! to complete and then updates the zone states. The next pass starts one `monitor_period` after that.
+//! A pass waits for its API requests to complete and then updates the zone states. The next pass starts one
+//! `monitor_period` after that.
 //!
 //! Not modelled: the `node.kubernetes.io/exclude-disruption` label.
+
+mod disruption;
+mod heartbeats;
 
 use super::taint_queue::ZoneTaintQueue;
 use crate::cause::Cause;
@@ -33,27 +34,6 @@ pub enum ZoneState {
     Partial,
     /// No node is Ready.
     Full,
-}
-
-impl ZoneState {
-    /// Computes the state of a zone from its node counts (`ComputeZoneState`).
-    pub fn of(ready: u32, not_ready: u32, threshold: f64) -> Self {
-        let fraction = f64::from(not_ready) / f64::from(ready + not_ready).max(1.0);
-        match (ready, not_ready) {
-            (0, 1..) => ZoneState::Full,
-            (_, 3..) if fraction >= threshold => ZoneState::Partial,
-            _ => ZoneState::Normal,
-        }
-    }
-
-    /// Returns the name used in reports.
-    pub fn name(self) -> &'static str {
-        match self {
-            ZoneState::Normal => "normal",
-            ZoneState::Partial => "partial disruption",
-            ZoneState::Full => "full disruption",
-        }
-    }
 }
 
 /// The results of one monitor pass (`monitorNodeHealth`). The caller owns this value and clears it before each pass.
@@ -90,6 +70,7 @@ impl MonitorPass {
     }
 }
 
+/// The link at either end of the list of heartbeats.
 const END_OF_LIST: u32 = u32::MAX;
 
 /// The controller's record of a node.
@@ -133,6 +114,14 @@ struct ZoneHealth {
     state: ZoneState,
 }
 
+impl ZoneHealth {
+    const EMPTY: ZoneHealth = ZoneHealth { ready_nodes: 0, not_ready_nodes: 0, state: ZoneState::Normal };
+
+    fn has_nodes(&self) -> bool {
+        self.ready_nodes + self.not_ready_nodes > 0
+    }
+}
+
 /// The node lifecycle controller.
 #[derive(Clone, Debug)]
 pub struct NodeLifecycle {
@@ -169,7 +158,6 @@ pub struct NodeLifecycle {
 impl NodeLifecycle {
     /// Creates a controller without nodes.
     pub fn new(parameters: &NodeLifecycleParameters, zones: usize) -> Self {
-        let zone = ZoneHealth { ready_nodes: 0, not_ready_nodes: 0, state: ZoneState::Normal };
         NodeLifecycle {
             monitor_period: parameters.monitor_period,
             grace_period: parameters.grace_period,
@@ -188,7 +176,7 @@ impl NodeLifecycle {
             oldest_heartbeat_node: END_OF_LIST,
             newest_heartbeat_node: END_OF_LIST,
             nodes_with_changed_condition: Vec::new(),
-            zones: vec![zone; zones],
+            zones: vec![ZoneHealth::EMPTY; zones],
             taint_queues: vec![ZoneTaintQueue::new(parameters.eviction_rate); zones],
             are_all_zones_fully_disrupted: false,
             had_nodes_when_evictions_stopped: false,
@@ -222,11 +210,10 @@ impl NodeLifecycle {
         self.keys_to_retry.clear();
         self.first_taint_poll = first_poll;
         self.earliest_grace_period_start = first_pass;
-        (self.are_all_zones_fully_disrupted, self.had_nodes_when_evictions_stopped) = (false, false);
+        self.are_all_zones_fully_disrupted = false;
+        self.had_nodes_when_evictions_stopped = false;
         self.nodes_with_changed_condition.clear();
-        for zone in &mut self.zones {
-            *zone = ZoneHealth { ready_nodes: 0, not_ready_nodes: 0, state: ZoneState::Normal };
-        }
+        self.zones.fill(ZoneHealth::EMPTY);
         for taints in &mut self.taint_queues {
             taints.reset_for_new_leader(self.eviction_rate);
         }
@@ -236,7 +223,7 @@ impl NodeLifecycle {
             node.has_condition_changed = node.ready_condition.is_some();
             let must_monitor =
                 !node.is_in_heartbeat_list && matches!(node.ready_condition, Some(Ready::True | Ready::False));
-            if self.nodes[index].has_condition_changed {
+            if node.has_condition_changed {
                 self.nodes_with_changed_condition.push(NodeId(index as u32));
             }
             if must_monitor {
@@ -323,9 +310,9 @@ impl NodeLifecycle {
     /// worker updates the node. If a heartbeat has arrived since the monitor pass started, returns `false` and resumes
     /// monitoring the node's heartbeats.
     pub fn confirm_heartbeat_timeout(&mut self, node: NodeId, now: SimTime) -> bool {
-        let (_, pass) = self.past_pass_ranges.last().expect("a leader starts with one series of passes");
+        let (_, pass_started_at) = self.past_pass_ranges.last().expect("a leader starts with one series of passes");
         let record = self.nodes[node.index()];
-        let has_recovered = record.heartbeat_observed_at > *pass && record.heartbeat_observed_at <= now;
+        let has_recovered = record.heartbeat_observed_at > *pass_started_at && record.heartbeat_observed_at <= now;
         if has_recovered {
             self.record_ready_condition(node, record.ready_condition);
         }
@@ -407,176 +394,6 @@ impl NodeLifecycle {
                 }
                 _ => {}
             }
-        }
-    }
-
-    fn collect_expired_nodes(&mut self, now: SimTime, pass: &mut MonitorPass) {
-        let mut index = self.oldest_heartbeat_node;
-        while index != END_OF_LIST {
-            let record = self.nodes[index as usize];
-            if record.heartbeat_committed_at + self.grace_period > now {
-                break;
-            }
-            if self.grace_period_start(record.heartbeat_observed_at) + self.grace_period_of(&record) <= now {
-                self.remove_from_heartbeat_list(index);
-                self.update_zone_counts(NodeId(index), Some(Ready::Unknown));
-                pass.expired.push(NodeId(index));
-            }
-            index = record.newer_heartbeat_node;
-        }
-        pass.expired.sort_unstable();
-    }
-
-    /// Returns the time at which a node's grace period starts, if the controller's cache received the node's last
-    /// heartbeat at `observed_at`.
-    fn grace_period_start(&self, observed_at: SimTime) -> SimTime {
-        self.first_pass_at_or_after(observed_at).max(self.earliest_grace_period_start)
-    }
-
-    /// Returns the time of the first monitor pass at or after `observed_at`.
-    fn first_pass_at_or_after(&self, observed_at: SimTime) -> SimTime {
-        let series = self.past_pass_ranges.partition_point(|(first, _)| *first <= observed_at).saturating_sub(1);
-        let (first, last) = self.past_pass_ranges[series];
-        let pass = next_tick(first, self.monitor_period, observed_at);
-        self.past_pass_ranges.get(series + 1).map_or(pass, |(next, _)| if pass > last { *next } else { pass })
-    }
-
-    fn grace_period_of(&self, record: &NodeRecord) -> SimDuration {
-        if record.has_been_ready { self.grace_period } else { self.grace_period.max(self.startup_grace_period) }
-    }
-
-    fn update_zone_counts(&mut self, node: NodeId, ready: Option<Ready>) {
-        let record = &mut self.nodes[node.index()];
-        let zone = &mut self.zones[record.zone.index()];
-        match record.ready_in_zone_counts {
-            None => {}
-            Some(Ready::True) => zone.ready_nodes -= 1,
-            Some(_) => zone.not_ready_nodes -= 1,
-        }
-        match ready {
-            None => {}
-            Some(Ready::True) => zone.ready_nodes += 1,
-            Some(_) => zone.not_ready_nodes += 1,
-        }
-        record.ready_in_zone_counts = ready;
-    }
-
-    fn handle_disruption(&mut self, now: SimTime, pass: &mut MonitorPass) {
-        let mut all_disrupted = true;
-        for zone in &self.zones {
-            let is_empty = zone.ready_nodes + zone.not_ready_nodes == 0;
-            all_disrupted &= is_empty
-                || ZoneState::of(zone.ready_nodes, zone.not_ready_nodes, self.unhealthy_zone_threshold)
-                    == ZoneState::Full;
-        }
-        let was_all_disrupted = std::mem::replace(&mut self.are_all_zones_fully_disrupted, all_disrupted);
-        match (was_all_disrupted, all_disrupted) {
-            (true, true) => {}
-            (false, true) => self.stop_evictions(pass),
-            (true, false) => self.resume_evictions(now, pass),
-            (false, false) => self.update_zone_states(false, now, pass),
-        }
-    }
-
-    /// Stops tainting nodes and removes all taints. If every zone appears down, the controller assumes that the control
-    /// plane has lost connectivity.
-    fn stop_evictions(&mut self, pass: &mut MonitorPass) {
-        self.had_nodes_when_evictions_stopped =
-            self.zones.iter().any(|zone| zone.ready_nodes + zone.not_ready_nodes > 0);
-        pass.all_dark = self.had_nodes_when_evictions_stopped.then_some(true);
-        for index in 0..self.nodes.len() as u32 {
-            let record = &mut self.nodes[index as usize];
-            if record.ready_condition.is_none() {
-                continue;
-            }
-            pass.reachable.push(NodeId(index));
-            // Mark unhealthy nodes as changed, so that the next monitor pass adds them to the taint queue again. They
-            // will wait there untainted, because the zone's eviction rate is set to 0 below.
-            let is_unhealthy = record.ready_condition != Some(Ready::True);
-            if is_unhealthy && !std::mem::replace(&mut record.has_condition_changed, true) {
-                self.nodes_with_changed_condition.push(NodeId(index));
-            }
-        }
-        for (index, zone) in self.zones.iter_mut().enumerate() {
-            self.taint_queues[index].clear();
-            self.taint_queues[index].swap_limiter(SimTime::ZERO, 0.0);
-            if zone.ready_nodes + zone.not_ready_nodes > 0 && zone.state != ZoneState::Full {
-                pass.zones.push((ZoneId(index as u8), zone.state, ZoneState::Full));
-                zone.state = ZoneState::Full;
-            }
-        }
-    }
-
-    /// Resumes evictions and restarts every grace period, because a zone has Ready nodes again.
-    fn resume_evictions(&mut self, now: SimTime, pass: &mut MonitorPass) {
-        pass.all_dark = self.had_nodes_when_evictions_stopped.then_some(false);
-        self.earliest_grace_period_start = now;
-        self.update_zone_states(true, now, pass);
-    }
-
-    fn update_zone_states(&mut self, force: bool, now: SimTime, pass: &mut MonitorPass) {
-        for index in 0..self.zones.len() {
-            let ZoneHealth { ready_nodes: ready, not_ready_nodes: not_ready, state } = self.zones[index];
-            let new = ZoneState::of(ready, not_ready, self.unhealthy_zone_threshold);
-            if new == state && !force {
-                continue;
-            }
-            self.zones[index].state = new;
-            let rate = self.eviction_rate_for(new, ready + not_ready);
-            self.taint_queues[index].swap_limiter(now, rate);
-            if new != state {
-                pass.zones.push((ZoneId(index as u8), state, new));
-            }
-        }
-    }
-
-    fn eviction_rate_for(&self, state: ZoneState, nodes: u32) -> f64 {
-        match state {
-            ZoneState::Partial if u64::from(nodes) > self.large_zone_threshold => self.secondary_eviction_rate,
-            ZoneState::Partial => 0.0,
-            ZoneState::Normal | ZoneState::Full => self.eviction_rate,
-        }
-    }
-
-    fn append_to_heartbeat_list(&mut self, index: u32) {
-        let last = self.newest_heartbeat_node;
-        let record = &mut self.nodes[index as usize];
-        (record.older_heartbeat_node, record.newer_heartbeat_node, record.is_in_heartbeat_list) =
-            (last, END_OF_LIST, true);
-        self.newest_heartbeat_node = index;
-        match last {
-            END_OF_LIST => self.oldest_heartbeat_node = index,
-            _ => self.nodes[last as usize].newer_heartbeat_node = index,
-        }
-    }
-
-    fn prepend_to_heartbeat_list(&mut self, index: u32) {
-        let first = self.oldest_heartbeat_node;
-        let record = &mut self.nodes[index as usize];
-        (record.older_heartbeat_node, record.newer_heartbeat_node, record.is_in_heartbeat_list) =
-            (END_OF_LIST, first, true);
-        self.oldest_heartbeat_node = index;
-        match first {
-            END_OF_LIST => self.newest_heartbeat_node = index,
-            _ => self.nodes[first as usize].older_heartbeat_node = index,
-        }
-    }
-
-    fn remove_from_heartbeat_list(&mut self, index: u32) {
-        self.unlink_from_heartbeat_list(index);
-        self.nodes[index as usize].is_in_heartbeat_list = false;
-    }
-
-    #[inline]
-    fn unlink_from_heartbeat_list(&mut self, index: u32) {
-        let NodeRecord { older_heartbeat_node: older, newer_heartbeat_node: newer, .. } = self.nodes[index as usize];
-        match older {
-            END_OF_LIST => self.oldest_heartbeat_node = newer,
-            _ => self.nodes[older as usize].newer_heartbeat_node = newer,
-        }
-        match newer {
-            END_OF_LIST => self.newest_heartbeat_node = older,
-            _ => self.nodes[newer as usize].older_heartbeat_node = older,
         }
     }
 }

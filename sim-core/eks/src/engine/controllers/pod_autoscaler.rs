@@ -70,8 +70,15 @@ pub struct Autoscaler {
     /// For each metric, the workloads that serve it.
     sources: Vec<Vec<WorkloadId>>,
     history: ScalingHistory,
-    /// The replica counts before and after the scale request that the current sync has sent, if any.
-    pending_scale_from_to: Option<(u32, u32)>,
+    /// The scale request that the current sync has sent, if any.
+    pending_scale: Option<ScaleRequest>,
+}
+
+/// The replica counts before and after a scale request.
+#[derive(Clone, Copy, Debug)]
+struct ScaleRequest {
+    from: u32,
+    to: u32,
 }
 
 /// The HPA controller's cluster-wide defaults, which apply where an HPA's `behavior` sets no value.
@@ -110,7 +117,7 @@ pub(crate) struct PodMetricSamples {
 }
 
 impl PodMetricSamples {
-    /// Returns the CPU or memory samples of the pods. If `excludes_sidecars` is set, the usage of sidecars is subtracted.
+    /// Returns the CPU or memory samples of the pods. With `excludes_sidecars`, the usage of sidecars is subtracted.
     fn for_resource(&self, resource: MetricResource, excludes_sidecars: bool) -> MetricSummary {
         match resource {
             MetricResource::Cpu if excludes_sidecars => {
@@ -160,15 +167,17 @@ impl Autoscaler {
                 self.history.normalize_desired_replicas(now, &self.spec, current, desired, defaults)
             })
         };
-        self.pending_scale_from_to = (replicas != current).then_some((current, replicas));
+        self.pending_scale = (replicas != current).then_some(ScaleRequest { from: current, to: replicas });
         replicas
     }
 
     /// Ends a sync. `replicas` is the workload's replica count after the sync. A change counts toward the rate limits
     /// in `behavior` only if the scale request succeeded.
     pub(super) fn finish_sync(&mut self, now: SimTime, replicas: u32, defaults: HpaDefaults) {
-        let applied = self.pending_scale_from_to.take().filter(|(_, to)| *to == replicas);
-        if let (Some((from, to)), Some(behavior)) = (applied, &self.spec.behavior) {
+        if let Some(ScaleRequest { from, to }) = self.pending_scale.take()
+            && to == replicas
+            && let Some(behavior) = &self.spec.behavior
+        {
             self.history.record_scale_event(now, i64::from(to) - i64::from(from), behavior, defaults);
         }
     }
@@ -205,7 +214,8 @@ impl Autoscaler {
 
     /// Forgets all past recommendations and scale events, as a newly elected controller manager does.
     pub fn reset_for_new_leader(&mut self) {
-        (self.history, self.pending_scale_from_to) = (ScalingHistory::default(), None);
+        self.history = ScalingHistory::default();
+        self.pending_scale = None;
     }
 
     /// Runs one sync of an HPA that scales on CPU utilization and has the default `behavior`. Returns the new replica

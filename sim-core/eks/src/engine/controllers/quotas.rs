@@ -48,6 +48,13 @@ struct HardLimit {
     usage_per_pod: BTreeMap<WorkloadId, Option<u64>>,
 }
 
+/// The outcome of quota admission for the initial pods of one workload.
+struct InitialAdmission {
+    admitted_pods: u32,
+    /// The reason why the workload stays below its desired replicas, if it does.
+    refusal: Option<QuotaRefusal>,
+}
+
 /// The limits of all ResourceQuotas in the cluster, and the pods that no longer count against them.
 #[derive(Clone, Debug)]
 pub(crate) struct Quotas {
@@ -58,11 +65,14 @@ pub(crate) struct Quotas {
 
 impl Quotas {
     pub(super) fn new(model: &Model) -> Self {
-        let trace = model.pod_trace.as_ref().map_or(0..0, |trace| trace.first_shape as usize..model.deployments.len());
+        let trace_workloads =
+            model.pod_trace.as_ref().map_or(0..0, |trace| trace.first_shape as usize..model.deployments.len());
         let mut limits = Vec::new();
         for (index, quota) in model.objects.resource_quotas.iter().enumerate() {
             let in_scope: Vec<usize> = (0..model.workload_count())
-                .filter(|workload| !trace.contains(workload) && model.namespace_of(*workload) == quota.namespace)
+                .filter(|workload| {
+                    !trace_workloads.contains(workload) && model.namespace_of(*workload) == quota.namespace
+                })
                 .filter(|workload| quota.scopes.iter().all(|scope| is_in_scope(model, *workload, scope)))
                 .collect();
             for (&resource, &hard) in &quota.hard {
@@ -173,8 +183,11 @@ impl HardLimit {
         let requested = *self.usage_per_pod.get(&workload)?;
         // A pod that uses none of the resource is admitted even if the quota is already exceeded.
         let is_refused = requested.is_none_or(|amount| amount > 0 && used().saturating_add(amount) > self.hard);
-        let (quota, resource) = (self.quota_index, self.resource);
-        is_refused.then_some(QuotaRefusal { quota_index: quota, resource, lacks_request_or_limit: requested.is_none() })
+        is_refused.then_some(QuotaRefusal {
+            quota_index: self.quota_index,
+            resource: self.resource,
+            lacks_request_or_limit: requested.is_none(),
+        })
     }
 }
 
@@ -257,24 +270,28 @@ impl Model {
     /// Returns, for each workload in [`crate::Plan::deployments`], the number of its pods that the ResourceQuotas admit
     /// at the start of the run.
     pub(crate) fn replicas_within_quotas(&self) -> Vec<u32> {
-        self.simulate_initial_quota_admission().into_iter().map(|(admitted, _)| admitted).collect()
+        self.simulate_initial_quota_admission().into_iter().map(|admission| admission.admitted_pods).collect()
     }
 
     /// Returns the workloads that cannot start all their replicas because of a ResourceQuota. Each item holds the
     /// workload's index, the number of admitted pods, and the API server's error message.
     pub fn workloads_over_quota(&self) -> Vec<(usize, u32, String)> {
         let all = self.simulate_initial_quota_admission().into_iter().enumerate();
-        all.filter_map(|(index, (admitted, refusal))| Some((index, admitted, refusal?.error_message(self)))).collect()
+        all.filter_map(|(index, admission)| {
+            Some((index, admission.admitted_pods, admission.refusal?.error_message(self)))
+        })
+        .collect()
     }
 
-    /// Returns, for each workload, the number of initial pods that the quotas admit. If a quota keeps the workload
-    /// below its desired replicas, also returns the reason.
+    /// Admits the initial pods of each workload, until a quota refuses one.
     ///
     /// DaemonSets are counted first, with one pod per node. The other workloads then take turns adding one pod each.
     /// They are sorted by name, so that the order of the manifest files does not matter.
-    fn simulate_initial_quota_admission(&self) -> Vec<(u32, Option<QuotaRefusal>)> {
+    fn simulate_initial_quota_admission(&self) -> Vec<InitialAdmission> {
         let quotas = Quotas::new(self);
-        let mut admitted: Vec<_> = self.deployments.iter().map(|workload| (workload.replicas, None)).collect();
+        let replicas = self.deployments.iter().map(|workload| workload.replicas);
+        let mut admitted: Vec<_> =
+            replicas.map(|admitted_pods| InitialAdmission { admitted_pods, refusal: None }).collect();
         let daemon_usage = |limit: &HardLimit| {
             let daemons = limit.usage_per_pod.range(WorkloadId(self.deployments.len() as u32)..);
             daemons.map(|(_, per_pod)| per_pod.unwrap_or(0) * u64::from(self.cluster.nodes())).sum()
@@ -284,11 +301,13 @@ impl Model {
             (0..admitted.len() as u32).map(WorkloadId).filter(|id| quotas.applies_to(*id)).collect();
         waiting.retain(|id| Spec::of(self).workload(id.index()).served_daemon_set().is_none());
         waiting.sort_by_key(|id| self.workload_full_name(id.index()));
-        waiting.iter().for_each(|id| admitted[id.index()].0 = 0);
+        for id in &waiting {
+            admitted[id.index()].admitted_pods = 0;
+        }
         while !waiting.is_empty() {
             waiting.retain(|&id| {
-                let (pods, refusal) = &mut admitted[id.index()];
-                if *pods == self.deployments[id.index()].replicas {
+                let InitialAdmission { admitted_pods, refusal } = &mut admitted[id.index()];
+                if *admitted_pods == self.deployments[id.index()].replicas {
                     return false;
                 }
                 *refusal =
@@ -296,7 +315,7 @@ impl Model {
                 if refusal.is_some() {
                     return false;
                 }
-                *pods += 1;
+                *admitted_pods += 1;
                 for (limit, used) in quotas.limits.iter().zip(&mut used) {
                     *used = used.saturating_add(limit.usage_per_pod.get(&id).copied().flatten().unwrap_or(0));
                 }

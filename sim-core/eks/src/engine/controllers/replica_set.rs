@@ -10,6 +10,9 @@
 
 use crate::ids::{Controller, PodId, WorkloadId};
 
+/// The number of stale entries that a pod list may always hold, so that a short list is rarely pruned.
+const PRUNING_SLACK: usize = 64;
+
 /// The action that one sync of a ReplicaSet decides to take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reconciliation {
@@ -33,7 +36,7 @@ pub struct Status {
 /// A ReplicaSet.
 #[derive(Clone, Debug)]
 pub struct ReplicaSet {
-    /// The owning Deployment.
+    /// The owning Deployment, or the StatefulSet if `is_stateful`.
     pub deployment: WorkloadId,
     /// The revision of the pod template.
     pub revision: u32,
@@ -68,28 +71,25 @@ pub struct ReplicaSet {
 impl ReplicaSet {
     /// Creates a ReplicaSet without pods.
     pub fn new(deployment: WorkloadId, revision: u32, desired: u32) -> Self {
-        let none = Status::default();
-        let (observed, status, current) = (none, none, none);
-        let (is_stateful, terminating, remaining, batch, in_flight, failed) = (false, 0, 0, 0, 0, false);
         ReplicaSet {
             deployment,
             revision,
-            is_stateful,
+            is_stateful: false,
             pods: Vec::new(),
-            terminating_pods: terminating,
+            terminating_pods: 0,
             desired_replicas: desired,
             unreplaced_pods: 0,
-            current_counts: current,
-            counts_at_sync_start: observed,
-            status,
+            current_counts: Status::default(),
+            counts_at_sync_start: Status::default(),
+            status: Status::default(),
             ready_but_unavailable_at_sync_start: 0,
             ready_but_unavailable_in_status: 0,
             is_status_stale: false,
             is_status_sent: false,
-            pods_to_create: remaining,
-            next_batch_size: batch,
-            requests_in_flight: in_flight,
-            has_failed_request: failed,
+            pods_to_create: 0,
+            next_batch_size: 0,
+            requests_in_flight: 0,
+            has_failed_request: false,
         }
     }
 
@@ -141,7 +141,7 @@ impl ReplicaSet {
     /// Removes the pods for which `is_gone` returns `true` from the pod list. To keep the amortized cost constant, this
     /// happens only once the list is more than twice as long as the number of existing pods.
     pub fn prune_pods(&mut self, is_gone: impl Fn(PodId) -> bool) {
-        if self.pods.len() > 64 + 2 * (self.current_counts.replicas + self.terminating_pods) as usize {
+        if self.pods.len() > PRUNING_SLACK + 2 * (self.current_counts.replicas + self.terminating_pods) as usize {
             self.pods.retain(|pod| !is_gone(*pod));
         }
     }
@@ -204,8 +204,11 @@ impl ReplicaSet {
 
     /// Starts a sync that creates `count` pods.
     pub fn start_sync(&mut self, count: u32) {
-        (self.counts_at_sync_start, self.is_status_sent) = (self.current_counts, false);
-        (self.next_batch_size, self.requests_in_flight, self.has_failed_request) = (1, 0, false);
+        self.counts_at_sync_start = self.current_counts;
+        self.is_status_sent = false;
+        self.next_batch_size = 1;
+        self.requests_in_flight = 0;
+        self.has_failed_request = false;
         self.pods_to_create = count;
     }
 
@@ -247,8 +250,9 @@ impl ReplicaSet {
     /// Sets the status to the pod counts from the start of the sync. Call this once the API server has stored the
     /// status update.
     pub fn apply_status_update(&mut self) {
-        (self.status, self.ready_but_unavailable_in_status, self.is_status_stale) =
-            (self.counts_at_sync_start, self.ready_but_unavailable_at_sync_start, false);
+        self.status = self.counts_at_sync_start;
+        self.ready_but_unavailable_in_status = self.ready_but_unavailable_at_sync_start;
+        self.is_status_stale = false;
     }
 
     /// Returns whether all requests of the sync have succeeded so far.

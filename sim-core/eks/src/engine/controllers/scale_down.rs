@@ -31,7 +31,7 @@ struct DeletionRank {
     /// The number of active pods of the same Deployment on this pod's node.
     replicas_on_same_node: Reverse<u32>,
     /// The number of container restarts of an unready pod. It is 0 for a Ready pod, so that Ready pods are ordered by
-    /// `log2_age` instead.
+    /// `log2_age` instead. The pod's generation, which grows with each restart, stands in for the count.
     restarts: Reverse<u32>,
     /// The base-2 logarithm of how long the pod has been Ready, in nanoseconds. For an unready pod, its age is used
     /// instead (`logarithmicRankDiff`).
@@ -76,5 +76,5 @@ pub(super) fn pods_to_delete(
 
 /// Returns the pod's `spec.nodeName`. Returns `None` if the scheduler has chosen a node but has not bound the pod yet.
 fn bound_node(pod: &Pod) -> Option<NodeId> {
-    pod.node.filter(|_| pod.object() == PodObjectState::Bound)
+    if pod.object() == PodObjectState::Bound { pod.node } else { None }
 }

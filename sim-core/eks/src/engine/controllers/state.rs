@@ -30,6 +30,14 @@ use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// A sync that is scheduled for later.
+#[derive(Clone, Copy)]
+pub(super) struct DelayedSync {
+    pub(super) due_at: SimTime,
+    /// The generation of the leader that scheduled the sync.
+    pub(super) generation: u32,
+}
+
 /// The settings and state of the controllers: PodDisruptionBudgets, ResourceQuotas, tolerations, update strategies,
 /// CronJobs, autoscalers, the response to failed nodes, and each controller's queues. Built from the model at the start
 /// of each run.
@@ -45,9 +53,8 @@ pub(crate) struct Controllers {
     pub(super) argo_rollout_progress: BTreeMap<WorkloadId, RolloutProgress>,
     /// The most recently promoted revision of each Argo Rollout.
     pub(super) stable_revisions: BTreeMap<WorkloadId, u32>,
-    /// The syncs that are scheduled for later, by controller index and work queue key. Each value holds the time of the
-    /// sync and the generation of the controller manager leader that scheduled it.
-    pub(super) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
+    /// The syncs that are scheduled for later, by controller index and work queue key.
+    pub(super) delayed_syncs: BTreeMap<(usize, u32), DelayedSync>,
     /// The HorizontalPodAutoscaler of each workload. The entry is unused for a workload without one.
     pub(super) pod_autoscalers: Vec<Autoscaler>,
     pub(super) node_lifecycle: NodeLifecycle,
@@ -151,8 +158,8 @@ impl Controllers {
     pub(crate) fn conservation_checks(&self, plan: &Plan, cluster: &ClusterState) -> Vec<Balance> {
         let mut balances = Vec::new();
         for (zone, planned) in (0..).zip(&plan.cluster.zones) {
-            balances
-                .push(self.node_lifecycle.taint_balance(ZoneId(zone), format!("nodes to taint in {}", planned.name)));
+            let name = format!("nodes to taint in {}", planned.name);
+            balances.push(self.node_lifecycle.taint_balance(ZoneId(zone), name));
         }
         let is_reported = |controller: &Controller| match controller {
             Controller::StatefulSet | Controller::AttachDetach => !cluster.stateful_sets.is_empty(),
@@ -191,15 +198,18 @@ impl Controllers {
     /// kube-proxy applies all endpoint changes of the switch together. All endpoints therefore share this key, which
     /// gives them the same delay.
     pub(super) fn blue_green_switch_random_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
-        self.argo_rollout_progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
-        Some((u64::from(id.0) << 32, u64::from(self.stable_revision(id))))
+        let has_switched = self.argo_rollout_progress.get(&id)?.is_promoted && self.is_blue_green(id);
+        has_switched.then(|| (u64::from(id.0) << 32, u64::from(self.stable_revision(id))))
     }
 
     /// Returns the time at which a Ready pod will have been Ready for `minReadySeconds` (`IsPodAvailable`). Returns
     /// `None` if the pod is unready or already available.
     pub(super) fn pod_available_at(&self, now: SimTime, pod: &Pod) -> Option<SimTime> {
-        let since = pod.ready_since.filter(|_| pod.is_ready())?;
-        Some(since + self.rollout_settings_of(pod.deployment).min_ready).filter(|at| *at > now)
+        if !pod.is_ready() {
+            return None;
+        }
+        let available_at = pod.ready_since? + self.rollout_settings_of(pod.deployment).min_ready;
+        (available_at > now).then_some(available_at)
     }
 
     /// Drops the queued requests and work queue keys of a component that has lost its leader.

@@ -94,14 +94,13 @@ pub struct StatefulSet {
 impl StatefulSet {
     /// Creates a StatefulSet without pods.
     pub fn new(workload: WorkloadId, desired: u32, is_parallel: bool) -> Self {
-        let (pods_by_ordinal, ordinals, losses) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         StatefulSet {
             deployment: workload,
             is_parallel,
             desired_replicas: desired,
-            pods_by_ordinal,
-            ordinals_by_pod: ordinals,
-            unrecovered_pod_losses: losses,
+            pods_by_ordinal: Vec::new(),
+            ordinals_by_pod: BTreeMap::new(),
+            unrecovered_pod_losses: BTreeMap::new(),
             revision: 0,
             rollout_started_at: None,
             partition: 0,
@@ -132,8 +131,8 @@ impl StatefulSet {
 
     /// Sets the `updateStrategy`.
     pub(super) fn set_update_strategy(&mut self, rollout: &Rollout) {
-        (self.partition, self.has_on_delete_strategy) =
-            (rollout.partition, rollout.strategy == UpdateStrategy::OnDelete);
+        self.partition = rollout.partition;
+        self.has_on_delete_strategy = rollout.strategy == UpdateStrategy::OnDelete;
         self.max_unavailable = rollout.max_unavailable;
     }
 
@@ -208,10 +207,7 @@ impl StatefulSet {
 
     /// Returns the action that a sync has to take. `state_of` looks up the state of a pod.
     pub fn sync(&self, state_of: impl Fn(PodId) -> StatefulPod) -> Action {
-        match self.is_parallel {
-            true => self.sync_in_parallel(&state_of),
-            false => self.sync_ordered_ready(&state_of),
-        }
+        if self.is_parallel { self.sync_in_parallel(&state_of) } else { self.sync_ordered_ready(&state_of) }
     }
 
     fn sync_in_parallel(&self, state_of: &impl Fn(PodId) -> StatefulPod) -> Action {
@@ -249,9 +245,9 @@ impl StatefulSet {
         if let Some(limit) = self.max_unavailable {
             return self.next_batched_update_action(limit, state_of);
         }
-        for pod in (self.partition..self.desired_replicas).rev().filter_map(|ordinal| self.pod_at(ordinal)) {
+        for pod in self.pods_in_update_order() {
             let state = state_of(pod);
-            if state.revision != self.revision && !state.is_terminating {
+            if self.needs_replacement(state) {
                 return Action::Delete(vec![pod]);
             }
             if !state.is_healthy() {
@@ -271,16 +267,21 @@ impl StatefulSet {
         // Unavailable pods count toward `maxUnavailable` even if their ordinal is below `partition`.
         let replicas = (0..self.desired_replicas).filter_map(|ordinal| self.pod_at(ordinal));
         let unavailable = replicas.filter(|pod| !state_of(*pod).is_healthy()).count();
-        let outdated =
-            (self.partition..self.desired_replicas).rev().filter_map(|ordinal| self.pod_at(ordinal)).filter(|pod| {
-                let state = state_of(*pod);
-                state.revision != self.revision && !state.is_terminating
-            });
+        let outdated = self.pods_in_update_order().filter(|pod| self.needs_replacement(state_of(*pod)));
         // An outdated pod that is already unavailable is deleted regardless of the limit. This lets a new update
         // replace the pods of a broken revision.
         let (available, mut deleted): (Vec<PodId>, Vec<PodId>) = outdated.partition(|pod| state_of(*pod).is_ready);
         deleted.extend(available.into_iter().take(limit.saturating_sub(unavailable)));
         if deleted.is_empty() { Action::Nothing } else { Action::Delete(deleted) }
+    }
+
+    /// Returns the pods that a rolling update may replace, from the highest ordinal down to the `partition`.
+    fn pods_in_update_order(&self) -> impl Iterator<Item = PodId> + '_ {
+        (self.partition..self.desired_replicas).rev().filter_map(|ordinal| self.pod_at(ordinal))
+    }
+
+    fn needs_replacement(&self, pod: StatefulPod) -> bool {
+        pod.revision != self.revision && !pod.is_terminating
     }
 
     /// Returns the pods that a scale-down has to delete, highest ordinal first.

@@ -143,7 +143,9 @@ impl TaintEviction {
     pub(super) fn take_pods_due_for_eviction(&mut self, now: SimTime, node: NodeId) -> Vec<PodId> {
         let on_node = self.eviction_timers.range((node, PodId(0))..=(node, PodId(u32::MAX)));
         let pods: Vec<PodId> = on_node.filter(|(_, timer)| timer.fires_at <= now).map(|((_, pod), _)| *pod).collect();
-        pods.iter().for_each(|pod| self.cancel_eviction(node, *pod));
+        for &pod in &pods {
+            self.cancel_eviction(node, pod);
+        }
         pods
     }
 

@@ -68,11 +68,10 @@ pub struct ZoneTaintQueue {
 impl ZoneTaintQueue {
     /// Creates an empty queue that admits `rate` nodes per second. Its token bucket starts full.
     pub fn new(rate: f64) -> Self {
-        let (queue, seen_nodes) = (VecDeque::new(), Vec::new());
         ZoneTaintQueue {
             limiter: RateLimiter::new(rate),
-            queue,
-            queued_or_processed_nodes: seen_nodes,
+            queue: VecDeque::new(),
+            queued_or_processed_nodes: Vec::new(),
             enqueued_count: 0,
             dequeued_count: 0,
             removed_count: 0,

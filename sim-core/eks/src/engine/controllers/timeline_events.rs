@@ -7,6 +7,7 @@ use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::controllers::budgets::EvictionRefusal;
 use crate::engine::controllers::job::Phase;
 use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::taint_eviction::{NOT_READY_TAINT_KEY, UNREACHABLE_TAINT_KEY};
 use crate::engine::metrics::Metrics;
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::ids::{NodeId, PodId, VolumeId, WorkloadId};
@@ -85,6 +86,28 @@ impl EventRecorder<'_> {
         self.metrics.timeline.record(now, weight, cause, kind, zone, || text).or(cause)
     }
 
+    /// Records that a node has got its NoExecute taint. Returns the cause of later events on the node.
+    pub(super) fn record_no_execute_taint(&mut self, now: SimTime, node: NodeId, cause: Cause) -> Cause {
+        let state = &self.cluster.nodes[node.index()];
+        let name = self.model.zone_name(state.zone);
+        let eviction_delay = |key| self.controllers.taint_eviction.describe_eviction_delay(key);
+        let is_unreachable = state.ready() == Some(Ready::Unknown);
+        let (weight, kind, text) = if is_unreachable && state.is_retired() {
+            (Weight::Detail, EventKind::NodeRetiredTainted, format!("drained node in {name} is tainted unreachable"))
+        } else if is_unreachable {
+            let text = format!("node in {name} is tainted unreachable: {}", eviction_delay(UNREACHABLE_TAINT_KEY));
+            (Weight::Step, EventKind::NodeTainted, text)
+        } else if state.has_been_ready() {
+            let text = format!("node in {name} is tainted not-ready: {}", eviction_delay(NOT_READY_TAINT_KEY));
+            (Weight::Step, EventKind::NodeTaintedNotReady, text)
+        } else {
+            // Every new node is tainted not-ready until its network is up, so this event gets the lowest weight.
+            let text = format!("new node in {name} is tainted not-ready until it becomes Ready");
+            (Weight::Detail, EventKind::NodeNewNotReady, text)
+        };
+        self.metrics.timeline.record(now, weight, cause, kind, state.zone, || text).or(cause)
+    }
+
     /// Returns whether a change of a zone's disruption state is part of normal operation, and not a sign of a failure.
     /// A disruption is normal if every node that is not Ready is new, drained or deleted. A recovery is normal if the
     /// disruption that it ends was normal.
@@ -146,8 +169,9 @@ impl EventRecorder<'_> {
         let Some(ordinal) = set.ordinal_of(pod) else { return };
         let Some(loss) = set.take_pod_loss(ordinal) else { return };
         let state = &self.cluster.pods[pod.index()];
-        let volume = self.cluster.volumes.of(pod).and_then(|id| self.cluster.volumes.at(id).story);
-        let cause = volume.max(state.story).or(loss.cause);
+        let volume_cause = self.cluster.volumes.of(pod).and_then(|id| self.cluster.volumes.at(id).story);
+        // The later of the two events explains the recovery.
+        let cause = volume_cause.max(state.story).or(loss.cause);
         let zone = state.node.map_or("", |node| &self.model.cluster.zones[self.cluster.zone_of(node).index()].name);
         let name = self.model.workload_name(state.deployment.index());
         let downtime = format_elapsed(now.saturating_since(loss.since));

@@ -21,6 +21,9 @@ use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The `ordinal` of a volume that all pods of a workload share.
+const SHARED_CLAIM_ORDINAL: u32 = u32::MAX;
+
 /// The attachment state of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attachment {
@@ -125,9 +128,13 @@ impl Volume {
     /// Marks the volume as attached to `node`, mounted on it and listed in its status. Used to set up the cluster at
     /// the start of a run.
     pub fn initialize_as_mounted(&mut self, node: NodeId, zone: ZoneId) {
-        (self.zone, self.exists) = (Some(zone), true);
-        (self.attachment, self.is_told) = (Attachment::Attached(node), true);
-        (self.kubelet, self.is_mounted, self.in_use_on_nodes) = (Some(node), true, vec![node]);
+        self.zone = Some(zone);
+        self.exists = true;
+        self.attachment = Attachment::Attached(node);
+        self.is_told = true;
+        self.kubelet = Some(node);
+        self.is_mounted = true;
+        self.in_use_on_nodes = vec![node];
     }
 
     /// Returns the pods that claim the volume, oldest first.
@@ -181,9 +188,11 @@ impl Volume {
                 let deadline = *self.detach_requested_at.get_or_insert(now) + max_unmount_wait;
                 let (is_in_use, health) = (self.is_in_use(node), health_of(node));
                 let is_overdue = now >= deadline && !health.is_ready;
-                match is_in_use && !is_overdue && !health.is_out_of_service {
-                    true => Reconciliation::Wait(node, deadline),
-                    false => Reconciliation::Detach(node, is_in_use),
+                let may_force = is_overdue || health.is_out_of_service;
+                if is_in_use && !may_force {
+                    Reconciliation::Wait(node, deadline)
+                } else {
+                    Reconciliation::Detach(node, is_in_use)
                 }
             }
             (Attachment::Attached(node), _) => {
@@ -198,10 +207,8 @@ impl Volume {
     fn bound_pods(&self, pods: &Pods) -> impl Iterator<Item = (PodId, NodeId)> {
         self.pods().iter().filter_map(|pod| {
             let state = &pods[pod.index()];
-            state
-                .node
-                .filter(|_| matches!(state.object(), PodObjectState::Bound | PodObjectState::Terminating))
-                .map(|node| (*pod, node))
+            let is_bound = matches!(state.object(), PodObjectState::Bound | PodObjectState::Terminating);
+            if is_bound { Some((*pod, state.node?)) } else { None }
         })
     }
 
@@ -278,7 +285,9 @@ impl Volumes {
     /// Assigns the workload's shared volume to a new pod. Does nothing if the workload has no shared volume or the pod
     /// already has a volume.
     pub(crate) fn claim_shared_volume(&mut self, workload: WorkloadId, pod: PodId) {
-        if let Some(id) = self.shared_by_workload.get(&workload).copied().filter(|_| self.of(pod).is_none()) {
+        if let Some(&id) = self.shared_by_workload.get(&workload)
+            && self.of(pod).is_none()
+        {
             self.add_pod(id, pod);
         }
     }
@@ -325,7 +334,8 @@ impl Volumes {
     /// status update removes the volume from `volumesInUse`. A dead node sends no such update.
     pub fn mark_unmounted(&mut self, id: VolumeId) {
         let volume = &mut self.table[id.index()];
-        (volume.is_mounted, volume.turns) = (false, false);
+        volume.is_mounted = false;
+        volume.turns = false;
         volume.generation += 1;
         if let Some(node) = volume.kubelet.take() {
             self.unreported_in_use_changes.insert((node, id));
@@ -360,7 +370,9 @@ impl Volumes {
 
     /// Restarts the `maxWaitForUnmountDuration` timer of every volume, as a newly elected controller manager does.
     pub fn restart_force_detach_timers(&mut self) {
-        self.table.iter_mut().for_each(|volume| volume.detach_requested_at = None);
+        for volume in &mut self.table {
+            volume.detach_requested_at = None;
+        }
     }
 
     /// Marks all volumes on a node as unmounted, because the node's kubelet has died. The node's `volumesInUse` keeps

@@ -50,14 +50,13 @@ pub struct WorkQueue {
 impl WorkQueue {
     /// Creates an empty queue for `workers` workers, with a backoff that doubles from `base` up to `max`.
     pub fn new(workers: u32, base: SimDuration, max: SimDuration) -> Self {
-        let (waiting, keys) = (VecDeque::new(), Vec::new());
         WorkQueue {
             worker_count: workers,
             busy_workers: 0,
             base_backoff: base,
             max_backoff: max,
-            waiting_keys: waiting,
-            key_states: keys,
+            waiting_keys: VecDeque::new(),
+            key_states: Vec::new(),
             enqueued_count: 0,
             synced_count: 0,
             dropped_count: 0,

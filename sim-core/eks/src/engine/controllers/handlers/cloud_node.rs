@@ -51,15 +51,15 @@ impl World {
         let state = &self.cluster.nodes[node.index()];
         let is_expected =
             state.is_tainted_no_execute() || state.is_cordoned() || self.cluster_view().is_node_empty(state);
-        let (kind, reason) = match is_expected {
-            _ if self.cluster.is_micro_vm(node) => (EventKind::NodeFargateDeleted, "its micro-VM has stopped"),
-            true => (EventKind::NodeDeleted, "its instance was terminated"),
-            false => (EventKind::NodeDeletedEarly, "its instance was terminated before the node was tainted"),
+        let (kind, reason) = if self.cluster.is_micro_vm(node) {
+            (EventKind::NodeFargateDeleted, "its micro-VM has stopped")
+        } else if is_expected {
+            (EventKind::NodeDeleted, "its instance was terminated")
+        } else {
+            (EventKind::NodeDeletedEarly, "its instance was terminated before the node was tainted")
         };
-        let event = self
-            .metrics
-            .timeline
-            .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {reason}"));
+        let message = || format!("Node object in {name} is deleted: {reason}");
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, message);
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.controllers.pod_gc.record_node_deletion(node);
         self.sync_volumes_on_node(now, node, calendar);

@@ -13,7 +13,7 @@ use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::cluster::{ClusterState, WatchedObject};
-use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::state::{Controllers, DelayedSync};
 use crate::engine::controllers::timeline_events::EventRecorder;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -70,7 +70,8 @@ impl World {
         }
     }
 
-    /// Updates the cluster state after etcd has committed a write.
+    /// Updates the cluster state after etcd has committed a write. The match has no wildcard, so that every new kind of
+    /// request must be given its effect here.
     pub(crate) fn on_cluster_write_committed(
         &mut self,
         now: SimTime,
@@ -233,7 +234,7 @@ impl World {
             ApiOp::BindPod(pod, node) => self.on_binding_failed(now, pod, node, calendar),
             _ => {
                 let controller = op.controller().expect("the request is a controller's");
-                if self.api.leader(controller.component()).is_some() || controller == Controller::Drain {
+                if is_client_running(&self.api, controller) {
                     self.controllers.clients[controller.index()].retry_after_delay(now, (op, cause));
                 }
             }
@@ -244,7 +245,7 @@ impl World {
     /// controller has no leader.
     pub(crate) fn queue_controller_request(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         let controller = op.controller().expect("the request is a controller's");
-        if self.api.leader(controller.component()).is_some() || controller == Controller::Drain {
+        if is_client_running(&self.api, controller) {
             self.controllers.clients[controller.index()].push((op, cause));
             self.send_queued_controller_requests(now, controller, calendar);
         }
@@ -370,11 +371,21 @@ impl ControllerTimers<'_> {
         at: SimTime,
         calendar: &mut Calendar,
     ) {
-        let Some((_, generation)) = self.api.leader(controller.component()).filter(|_| at > now) else { return };
-        let next = self.controllers.delayed_syncs.entry((controller.index(), key)).or_insert((now, generation));
-        if next.1 != generation || next.0 <= now || next.0 > at {
-            *next = (at, generation);
+        if at <= now {
+            return;
+        }
+        let Some((_, generation)) = self.api.leader(controller.component()) else { return };
+        let entry = self.controllers.delayed_syncs.entry((controller.index(), key));
+        let next = entry.or_insert(DelayedSync { due_at: now, generation });
+        let is_still_scheduled = next.generation == generation && next.due_at > now;
+        if !is_still_scheduled || next.due_at > at {
+            *next = DelayedSync { due_at: at, generation };
             calendar.schedule(at, Event::Work(controller, key, generation));
         }
     }
+}
+
+/// Returns whether a controller's client accepts requests. `kubectl drain` runs without a leader.
+fn is_client_running(api: &ApiLayer, controller: Controller) -> bool {
+    api.leader(controller.component()).is_some() || controller == Controller::Drain
 }

@@ -29,16 +29,17 @@ impl World {
     /// `startingDeadlineSeconds` allow it.
     pub(super) fn sync_cron_job(&mut self, now: SimTime, index: usize, calendar: &mut Calendar) {
         let state = &self.controllers.cron_jobs.states[index];
-        let (policy, deadline, latest) =
-            (state.spec.concurrency_policy, state.spec.starting_deadline, state.latest_job);
-        let Some(due) = state.due_job.filter(|_| self.api.leader(Component::ControllerManager).is_some()) else {
+        let Some(due) = state.due_job else { return };
+        if self.api.leader(Component::ControllerManager).is_none() {
             return;
-        };
+        }
+        let policy = state.spec.concurrency_policy;
         let scheduled = self.model.job_spec(due).map_or(now, |spec| spec.created);
-        if deadline.is_some_and(|deadline| now > scheduled + deadline) {
+        if state.spec.starting_deadline.is_some_and(|deadline| now > scheduled + deadline) {
             self.controllers.cron_jobs.states[index].due_job = None;
             return;
         }
+        let latest = state.latest_job;
         let active = latest.filter(|job| self.cluster.job_mut(*job).is_some_and(|job| job.phase() == Phase::Running));
         match (active, policy) {
             (Some(active), ConcurrencyPolicy::Forbid) => {
@@ -48,7 +49,8 @@ impl World {
             _ => {}
         }
         let state = &mut self.controllers.cron_jobs.states[index];
-        (state.latest_job, state.due_job) = (Some(due), None);
+        state.latest_job = Some(due);
+        state.due_job = None;
         self.create_job(now, due, calendar);
     }
 

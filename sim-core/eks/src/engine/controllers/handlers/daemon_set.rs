@@ -121,14 +121,14 @@ impl World {
             .map_or(1, |amount| amount.to_pod_count(set.desired_number_scheduled(), f64::ceil).max(1));
         let list_pods = |cluster: &ClusterState| cluster.daemon_sets[index].pods().collect();
         // Pods that are Ready, but have not been Ready for `minReadySeconds` yet, also count as unavailable.
-        let max_unavailable =
-            max_unavailable.saturating_sub(self.controller_timers().count_ready_but_unavailable_pods(
-                now,
-                id,
-                (DAEMON_SET_CONTROLLER, id.0),
-                list_pods,
-                calendar,
-            ));
+        let not_yet_available = self.controller_timers().count_ready_but_unavailable_pods(
+            now,
+            id,
+            (DAEMON_SET_CONTROLLER, id.0),
+            list_pods,
+            calendar,
+        );
+        let max_unavailable = max_unavailable.saturating_sub(not_yet_available);
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
         let outdated = daemon_sets[index].next_outdated(max_unavailable, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
@@ -212,6 +212,7 @@ impl World {
         let cause = self.cluster.nodes[node.index()].story;
         let mut new = Pod::of_daemon_set(id, number, node, cause).created_at(now);
         new.revision = revision;
+        // Only a DaemonSet behind a Service has an entry in `deployments`. With a pod, it desires one replica.
         let desired = self.cluster.deployments.get(id.index()).map(|serving| serving.desired_replicas());
         self.cluster.pods.push(if desired.is_some() { new.behind_service() } else { new });
         self.metrics.cluster_mut().on_daemon_pod_created(now);
@@ -234,7 +235,7 @@ impl World {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].record_readiness_change(ready);
-        if let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| ready) {
+        if ready && let Some(node) = self.cluster.pods[pod.index()].node {
             self.remove_startup_taints(now, node, calendar);
         }
         self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
@@ -289,8 +290,8 @@ impl WorkloadUpdater<'_> {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].apply_status_update();
         if let Some(since) = self.cluster.daemon_sets[index].finish_rollout_if_complete() {
-            let (name, duration) =
-                (&self.model.cluster.daemon_sets[index].name, format_elapsed(now.saturating_since(since)));
+            let name = &self.model.cluster.daemon_sets[index].name;
+            let duration = format_elapsed(now.saturating_since(since));
             let message = || format!("rolling update of DaemonSet {name} completes after {duration}");
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, message);
         }

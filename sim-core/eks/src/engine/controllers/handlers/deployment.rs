@@ -172,7 +172,9 @@ impl World {
         if now == SimTime::ZERO {
             return self.sync_workloads_limited_by_quota(now, calendar);
         }
-        self.cluster.pods.iter_mut().for_each(|pod| pod.is_being_deleted = false);
+        for pod in self.cluster.pods.iter_mut() {
+            pod.is_being_deleted = false;
+        }
         for key in 0..self.cluster.deployments.len() as u32 {
             let set = self.cluster.deployments[key as usize].replica_set_of(0);
             let is_daemon_set = self.cluster.find_daemon_set(WorkloadId(key)).is_some();
@@ -201,13 +203,12 @@ impl World {
         state.add_requests_in_flight(resizes.len() as u32);
         let cause = state.story;
         for (set, size) in resizes {
-            let create = ApiOp::CreateReplicaSet(deployment, size);
-            self.queue_controller_request(
-                now,
-                if set == PLACEHOLDER_REPLICA_SET_ID { create } else { ApiOp::ScaleReplicaSet(set, size) },
-                cause,
-                calendar,
-            );
+            let op = if set == PLACEHOLDER_REPLICA_SET_ID {
+                ApiOp::CreateReplicaSet(deployment, size)
+            } else {
+                ApiOp::ScaleReplicaSet(set, size)
+            };
+            self.queue_controller_request(now, op, cause, calendar);
         }
         self.cluster.deployments[deployment.index()].has_requests_in_flight()
             || self.update_deployment_status(now, deployment, calendar)
@@ -283,12 +284,12 @@ impl WorkloadUpdater<'_> {
         state.apply_status_update();
         let (&new, old) = state.replica_sets().split_last().expect("a Deployment has a ReplicaSet");
         let sets = &self.cluster.replica_sets;
-        let is_complete = sets[new.index()].status()
-            == Status { replicas: state.desired_replicas(), ready: state.desired_replicas() }
-            && sets[new.index()].available_replicas() == state.desired_replicas()
+        let desired = state.desired_replicas();
+        let is_complete = sets[new.index()].status() == Status { replicas: desired, ready: desired }
+            && sets[new.index()].available_replicas() == desired
             && old.iter().all(|set| sets[set.index()].status().replicas == 0)
             && self.controllers.argo_rollout_progress.get(&deployment).is_none_or(|progress| progress.is_promoted);
-        if let Some(since) = state.rollout_since().filter(|_| is_complete) {
+        if is_complete && let Some(since) = state.rollout_since() {
             state.finish_rollout();
             self.controllers.argo_rollout_progress.remove(&deployment);
             self.event_recorder().record_rollout_completed(now, deployment, since);

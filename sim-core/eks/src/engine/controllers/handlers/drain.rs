@@ -106,7 +106,9 @@ impl World {
         let blocking = workloads.iter().filter(|workload| self.budget_view().is_never_evictable(**workload));
         let mut names = self.karpenter.drift_blockers(self.cluster_view(), self.budget_view(), now);
         for name in blocking.map(|workload| self.model.workload_full_name(workload.index())) {
-            names.extend((!names.contains(&name)).then_some(name));
+            if !names.contains(&name) {
+                names.push(name);
+            }
         }
         names
     }
@@ -139,21 +141,24 @@ impl World {
             self.metrics.cluster_mut().on_eviction_refused();
             self.controller_event_recorder().record_refused_eviction(now, pod);
         }
-        let autoscaler_retry = self.model.parameters.cluster_autoscaler.eviction_retry;
         let state = &mut self.cluster.pods[pod.index()];
         if state.is_active() {
             // Add jitter. Otherwise evictions that were refused together would be retried at the same instant.
             let jitter = self.key.draw(RETRY_JITTER_STREAM, state.entity(), state.next_draw()).uniform();
             let controllers = &self.model.parameters.controllers;
-            let autoscaler_node = state.node.filter(|node| self.cluster_autoscaler.is_draining(*node));
-            let delay = autoscaler_node.map_or(controllers.eviction_retry, |_| autoscaler_retry);
+            let is_scale_down = state.node.is_some_and(|node| self.cluster_autoscaler.is_draining(node));
+            let delay = if is_scale_down {
+                self.model.parameters.cluster_autoscaler.eviction_retry
+            } else {
+                controllers.eviction_retry
+            };
             let retry_at = now + delay + controllers.wind_up.scaled(jitter);
             calendar.schedule(retry_at, Event::Evict(pod));
         }
     }
 
-    /// Continues the drain of a node after one of its pods has finished or was removed. Every component that drains nodes
-    /// checks whether it is waiting for this node to become empty.
+    /// Continues the drain of a node after one of its pods has finished or was removed. Every component that drains
+    /// nodes checks whether it is waiting for this node to become empty.
     pub(crate) fn continue_node_drain(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.terminate_unneeded_node_if_drained(now, node, calendar);
         self.terminate_old_node_if_drained(now, node, calendar);

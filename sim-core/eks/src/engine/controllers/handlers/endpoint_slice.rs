@@ -73,11 +73,11 @@ impl World {
             let state = &mut self.cluster.pods[pod.index()];
             state.is_left_out = is_excluded;
             let step = if state.is_ready() && !is_excluded { PodStep::Published } else { PodStep::Withdrawn };
-            let (entity, ordinal, generation) = (state.entity(), state.next_draw(), state.generation());
-            let (entity, ordinal) = shared_key.unwrap_or((entity, ordinal));
+            let own_key = (state.entity(), state.next_draw());
+            let (entity, ordinal) = shared_key.unwrap_or(own_key);
             let mut draw = self.key.draw(PROPAGATION_DELAY_STREAM, entity, ordinal);
             let propagation = self.model.parameters.pod.endpoint_propagation.duration(&mut draw);
-            calendar.schedule(now + propagation, Event::Pod(pod, generation, step));
+            calendar.schedule(now + propagation, Event::Pod(pod, state.generation(), step));
             self.traffic_link().sync_endpoint(now, pod);
         }
     }
@@ -115,9 +115,10 @@ impl World {
         if self.controllers.unpropagated_endpoint_changes.is_empty() || !self.is_kubelet_watching(node) {
             return;
         }
-        let (zone, mut due) = (self.cluster.zone_of(node), now);
-        for (_, pod) in self.controllers.unpropagated_endpoint_changes.extract_if(.., |(stale, _)| stale.contains(zone))
-        {
+        let zone = self.cluster.zone_of(node);
+        let missed = self.controllers.unpropagated_endpoint_changes.extract_if(.., |(stale, _)| stale.contains(zone));
+        let mut due = now;
+        for (_, pod) in missed {
             due += self.model.parameters.kubelet.pod_pace;
             calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), PodStep::Withdrawn));
         }
@@ -145,13 +146,9 @@ impl World {
     fn zones_without_endpoint_updates(&self) -> ZoneSet {
         let mut nodes = (0..self.cluster.node_count()).map(NodeId);
         if self.zones.partitioned_zones().is_empty() {
-            return if nodes.any(|node| self.is_kube_proxy_connected(node)) {
-                ZoneSet::default()
-            } else {
-                ZoneSet::ALL
-            };
+            return if nodes.any(|node| self.is_kube_proxy_connected(node)) { ZoneSet::NONE } else { ZoneSet::ALL };
         }
-        let (mut stale, mut connected) = (ZoneSet::default(), ZoneSet::default());
+        let (mut stale, mut connected) = (ZoneSet::NONE, ZoneSet::NONE);
         let mut checked = vec![0; self.model.cluster.zones.len()];
         for node in nodes {
             let zone = self.cluster.zone_of(node);
@@ -160,8 +157,11 @@ impl World {
                 continue;
             }
             checked[zone.index()] += 1;
-            let set = if self.is_kube_proxy_connected(node) { &mut connected } else { &mut stale };
-            *set = set.with(zone);
+            if self.is_kube_proxy_connected(node) {
+                connected = connected.with(zone);
+            } else {
+                stale = stale.with(zone);
+            }
         }
         if connected.is_empty() { ZoneSet::ALL } else { stale.without(connected) }
     }
@@ -177,9 +177,10 @@ impl World {
             |zone: &ZoneId| reachable_zones.iter().filter(|other| self.zones.reaches(*zone, **other)).count();
         let is_cut_off =
             |zone: &&ZoneId| !is_reachable_from_internet(zone) || 2 * reached_zone_count(zone) < reachable_zones.len();
-        let partitioned = zones.iter().filter(is_cut_off).fold(ZoneSet::default(), |set, zone| set.with(*zone));
+        let partitioned = zones.iter().filter(is_cut_off).fold(ZoneSet::NONE, |set, zone| set.with(*zone));
         self.zones.set_partitioned_zones(partitioned);
         self.metrics.cluster_mut().set_zone_reachability(now, |from, to| self.zones.reaches(from, to));
+        // An empty change makes `update_pod` find out again whether the pod is cut off.
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.update_pod(now, pod, |_| {});
         }

@@ -12,6 +12,7 @@
 use super::control_loop::ControllerTimers;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::cluster::WatchedObject;
 use crate::engine::cluster::pod::{Owner, Pod, PodObjectState};
 use crate::engine::controllers::job::{Action, Backoff, Phase};
 use crate::engine::event::steps::PodStep;
@@ -33,7 +34,8 @@ impl World {
         let message = || format!("Job {name} is created");
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, message);
         if let Some(job) = self.cluster.job_mut(id) {
-            (job.story, job.created_at) = (cause, now);
+            job.story = cause;
+            job.created_at = now;
             job.start();
         }
         self.notify_controller(now, JOB_CONTROLLER, id.0, calendar);
@@ -173,29 +175,32 @@ impl World {
             self.record_job_pod_result(now, pod, false, calendar);
             if self.cluster.pods[pod.index()].object() == PodObjectState::Gone {
                 let id = self.cluster.pods[pod.index()].deployment;
-                self.cluster.job_mut(id).into_iter().for_each(|job| job.forget_pod(pod));
+                if let Some(job) = self.cluster.job_mut(id) {
+                    job.forget_pod(pod);
+                }
             }
         }
     }
 
+    /// Counts a pod's success or failure in its Job, once. If that ends the Job, also syncs the Job's CronJob.
     fn record_job_pod_result(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let state = &self.cluster.pods[pod.index()];
         let pod_cause = state.story;
         let is_disrupted = !succeeded && (state.has_failed || state.object() != PodObjectState::Finished);
         let is_ignored = is_disrupted && Spec::of(&self.model).workload(id.index()).ignores_disruptions();
-        let lost_node = state
-            .node
-            .map(|node| &self.cluster.nodes[node.index()])
-            .filter(|it| !it.is_running() || !it.is_schedulable());
-        let disruption = lost_node.filter(|_| is_disrupted).and_then(|node| node.story);
+        let node = state.node.map(|node| &self.cluster.nodes[node.index()]);
+        let node_cause = match node {
+            Some(node) if is_disrupted && node.is_down_or_unschedulable() => node.story,
+            _ => None,
+        };
         let Some(job) = self.cluster.job_mut(id) else { return };
         let previous_phase = job.phase();
         let is_new = if is_ignored { job.ignore_failure(pod) } else { job.record_pod_result(now, pod, succeeded) };
         if !is_new {
             return;
         }
-        let (phase, cause) = (job.phase(), disruption.or(job.story));
+        let (phase, cause) = (job.phase(), node_cause.or(job.story));
         if phase != previous_phase {
             self.controller_event_recorder().record_job_finished(now, id, phase, cause);
             if let Some(cron_job) = self.controllers.cron_jobs.owner_of_job(id) {
@@ -211,8 +216,7 @@ impl World {
     fn notify_job_controller_batched(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.api.leader(JOB_CONTROLLER.component()) else { return };
         if self.controllers.work_queues[JOB_CONTROLLER.index()].mark_event_in_flight(id.0) {
-            let observed_at =
-                now + self.draw_watch_delay(crate::engine::cluster::WatchedObject::WorkQueueKey(JOB_CONTROLLER, id.0));
+            let observed_at = now + self.draw_watch_delay(WatchedObject::WorkQueueKey(JOB_CONTROLLER, id.0));
             calendar.schedule(
                 observed_at + self.model.parameters.jobs.batch_period,
                 Event::Work(JOB_CONTROLLER, id.0, generation),

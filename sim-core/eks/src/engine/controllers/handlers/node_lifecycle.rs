@@ -19,7 +19,6 @@ use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::Containers;
 use crate::engine::cluster::{LeaderTimer, WatchedObject};
 use crate::engine::controllers::node_lifecycle::{MonitorPass, ZoneState};
-use crate::engine::controllers::taint_eviction::{NOT_READY_TAINT_KEY, UNREACHABLE_TAINT_KEY};
 use crate::engine::event::steps::{NodeLifecycleTimer, PodStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -31,9 +30,32 @@ use sim_kernel::SimTime;
 const CONTROLLER_MANAGER: Component = Component::ControllerManager;
 const NODE_LIFECYCLE_CONTROLLER: Controller = Controller::NodeLifecycle;
 
-/// The lowest bit of a work queue key, whose other bits hold the node id. If the bit is set, the node is reachable
-/// again, and its taints must be removed. If the bit is clear, the node's heartbeats have expired.
-const NODE_REACHABLE_BIT: u32 = 1;
+/// The work that a monitor pass queues for a node.
+#[derive(Clone, Copy)]
+enum NodeUpdate {
+    /// The node's heartbeats have expired, so the node and its pods must be marked as not Ready.
+    Expired(NodeId),
+    /// The node is reachable again, so its taints must be removed.
+    Reachable(NodeId),
+}
+
+impl NodeUpdate {
+    /// Returns the work queue key. Its lowest bit holds the variant, and the other bits hold the node id.
+    fn key(self) -> u32 {
+        match self {
+            NodeUpdate::Expired(node) => node.0 << 1,
+            NodeUpdate::Reachable(node) => node.0 << 1 | 1,
+        }
+    }
+
+    fn from_key(key: u32) -> Self {
+        let node = NodeId(key >> 1);
+        if key & 1 == 0 { NodeUpdate::Expired(node) } else { NodeUpdate::Reachable(node) }
+    }
+}
+
+/// The first minor version of Kubernetes that queues a node for its taint as soon as the node is marked Unknown.
+const IMMEDIATE_TAINT_SINCE_MINOR: u32 = 34;
 
 impl World {
     /// Starts the controller after a leader election. Grace periods and tolerations restart, and the queues of nodes to
@@ -89,9 +111,15 @@ impl World {
         pass.clear();
         self.controllers.node_lifecycle.start_monitor_pass(now, pass);
         let keys = &mut self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
-        pass.expired.iter().for_each(|node| keys.add(node.0 << 1));
-        pass.reachable.iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
-        self.controllers.node_lifecycle.take_failed_updates().into_iter().for_each(|key| keys.add(key));
+        for &node in &pass.expired {
+            keys.add(NodeUpdate::Expired(node).key());
+        }
+        for &node in &pass.reachable {
+            keys.add(NodeUpdate::Reachable(node).key());
+        }
+        for key in self.controllers.node_lifecycle.take_failed_updates() {
+            keys.add(key);
+        }
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
         self.controller_timers().schedule_taint_poll(now, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
@@ -120,7 +148,9 @@ impl World {
         pass.zones.clear();
         pass.all_dark = None;
         let keys = &mut self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
-        pass.reachable[already_queued..].iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
+        for &node in &pass.reachable[already_queued..] {
+            keys.add(NodeUpdate::Reachable(node).key());
+        }
         self.controllers.last_node_health_check = pass;
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
         self.controller_timers().schedule_taint_poll(now, calendar);
@@ -129,20 +159,28 @@ impl World {
     /// Updates a node that the periodic health check has queued, because the node's heartbeats have expired or the node
     /// is Ready again. Returns whether requests are in flight.
     pub(super) fn sync_node_health(&mut self, now: SimTime, key: u32, calendar: &mut Calendar) -> bool {
-        let node = NodeId(key >> 1);
-        if key & NODE_REACHABLE_BIT == 0 && !self.controllers.node_lifecycle.confirm_heartbeat_timeout(node, now) {
-            return false;
-        }
-        let state = &self.cluster.nodes[node.index()];
-        let has_taints = match state.ready() {
-            Some(Ready::True) => state.is_tainted(),
-            _ => state.is_tainted_no_execute(), // The NoSchedule taint stays while the node is not Ready.
-        };
-        let (op, cause) = match (key & NODE_REACHABLE_BIT, state.ready()) {
-            (NODE_REACHABLE_BIT, _) if has_taints => (ApiOp::RemoveTaints(node), state.story),
-            (0, Some(Ready::True | Ready::False)) => (ApiOp::MarkNotReady(node), self.missing_heartbeat_cause(node)),
-            (0, Some(Ready::Unknown)) => return self.mark_pods_not_ready(now, node, calendar),
-            _ => return false,
+        let (op, cause) = match NodeUpdate::from_key(key) {
+            NodeUpdate::Expired(node) => {
+                if !self.controllers.node_lifecycle.confirm_heartbeat_timeout(node, now) {
+                    return false;
+                }
+                match self.cluster.nodes[node.index()].ready() {
+                    Some(Ready::True | Ready::False) => (ApiOp::MarkNotReady(node), self.missing_heartbeat_cause(node)),
+                    Some(Ready::Unknown) => return self.mark_pods_not_ready(now, node, calendar),
+                    None => return false,
+                }
+            }
+            NodeUpdate::Reachable(node) => {
+                let state = &self.cluster.nodes[node.index()];
+                let has_taints = match state.ready() {
+                    Some(Ready::True) => state.is_tainted(),
+                    _ => state.is_tainted_no_execute(), // The NoSchedule taint stays while the node is not Ready.
+                };
+                if !has_taints {
+                    return false;
+                }
+                (ApiOp::RemoveTaints(node), state.story)
+            }
         };
         self.queue_controller_request(now, op, cause, calendar);
         true
@@ -157,12 +195,11 @@ impl World {
         succeeded: bool,
         calendar: &mut Calendar,
     ) {
-        let (node, reachable_bit) = match op {
-            ApiOp::MarkNotReady(node) | ApiOp::MarkPodNotReady(_, node) => (node, 0),
-            ApiOp::RemoveTaints(node) => (node, NODE_REACHABLE_BIT),
+        let (node, key) = match op {
+            ApiOp::MarkNotReady(node) | ApiOp::MarkPodNotReady(_, node) => (node, NodeUpdate::Expired(node).key()),
+            ApiOp::RemoveTaints(node) => (node, NodeUpdate::Reachable(node).key()),
             _ => unreachable!("not a request of a monitor pass"),
         };
-        let key = node.0 << 1 | reachable_bit;
         let continues = succeeded
             && match op {
                 ApiOp::MarkNotReady(_) => {
@@ -179,6 +216,7 @@ impl World {
             self.controllers.pods_to_mark_unready.retain(|(marked, _)| *marked != node);
             self.controllers.node_lifecycle.record_failed_update(key);
         }
+        // The next monitor pass retries a failed update, so the work queue must not retry it too.
         self.finish_controller_sync(now, NODE_LIFECYCLE_CONTROLLER, key, true, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
     }
@@ -208,10 +246,11 @@ impl World {
     /// the failure of the kubelet's connection.
     fn missing_heartbeat_cause(&self, node: NodeId) -> Cause {
         let state = &self.cluster.nodes[node.index()];
-        let kubelet = self.clients.kubelets.get(node.index()).filter(|_| state.is_running());
-        let Some(connection) = kubelet.map(|kubelet| self.connections.at(kubelet.connection)) else {
+        if !state.is_running() {
             return state.story;
-        };
+        }
+        let Some(kubelet) = self.clients.kubelets.get(node.index()) else { return state.story };
+        let connection = self.connections.at(kubelet.connection);
         let path_cause = match connection.state {
             ConnectionState::Open { silent: Some((_, cause)), .. } => cause,
             ConnectionState::Dialing { address, .. } => {
@@ -244,22 +283,19 @@ impl World {
             });
             last_event = event.or(last_event);
         }
-        match pass.all_dark {
-            Some(true) => {
-                self.metrics.timeline.record(now, Weight::Turn, last_event, EventKind::EvictionsStop, (), || {
-                    "all nodes in all zones are NotReady, so the node lifecycle controller stops evicting pods"
-                        .to_owned()
-                });
-            }
-            Some(false) => {
-                self.metrics.timeline.record(now, Weight::Turn, last_event, EventKind::EvictionsResume, (), || {
-                    "a zone has Ready nodes again, so the node lifecycle controller resets its timers and \
-                     resumes evictions"
-                        .to_owned()
-                });
-            }
-            None => {}
-        }
+        let (kind, text) = match pass.all_dark {
+            Some(true) => (
+                EventKind::EvictionsStop,
+                "all nodes in all zones are NotReady, so the node lifecycle controller stops evicting pods",
+            ),
+            Some(false) => (
+                EventKind::EvictionsResume,
+                "a zone has Ready nodes again, so the node lifecycle controller resets its timers and \
+                 resumes evictions",
+            ),
+            None => return,
+        };
+        self.metrics.timeline.record(now, Weight::Turn, last_event, kind, (), || text.to_owned());
     }
 
     /// Returns the timeline event that explains a zone's disruption. This is the first of the following that exists:
@@ -315,6 +351,7 @@ impl World {
         }
     }
 
+    /// Taints as many queued nodes as the eviction rates allow (`doNoExecuteTaintingPass`).
     fn taint_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let mut nodes = Vec::new();
         self.controllers.node_lifecycle.dequeue_nodes_to_taint(now, &mut nodes);
@@ -340,42 +377,11 @@ impl World {
             return;
         }
         let state = &self.cluster.nodes[node.index()];
-        let (is_unreachable, is_new) = (state.ready() == Some(Ready::Unknown), !state.has_been_ready());
-        let is_retired = state.is_retired();
-        if is_unreachable && !is_retired {
+        if state.ready() == Some(Ready::Unknown) && !state.is_retired() {
             self.metrics.cluster_mut().on_node_tainted(now);
         }
-        let zone = self.cluster.zone_of(node);
-        let name = self.model.zone_name(zone);
-        let (weight, kind, text) = match (is_unreachable, is_new) {
-            (true, _) if is_retired => (
-                Weight::Detail,
-                EventKind::NodeRetiredTainted,
-                format!("drained node in {name} is tainted unreachable"),
-            ),
-            (true, _) => {
-                let text = format!(
-                    "node in {name} is tainted unreachable: {}",
-                    self.controllers.taint_eviction.describe_eviction_delay(UNREACHABLE_TAINT_KEY)
-                );
-                (Weight::Step, EventKind::NodeTainted, text)
-            }
-            // Every new node is tainted not-ready until its network is up, so this event gets the lowest weight in the
-            // timeline.
-            (false, true) => {
-                let text = format!("new node in {name} is tainted not-ready until it becomes Ready");
-                (Weight::Detail, EventKind::NodeNewNotReady, text)
-            }
-            (false, false) => {
-                let text = format!(
-                    "node in {name} is tainted not-ready: {}",
-                    self.controllers.taint_eviction.describe_eviction_delay(NOT_READY_TAINT_KEY)
-                );
-                (Weight::Step, EventKind::NodeTaintedNotReady, text)
-            }
-        };
-        let event = self.metrics.timeline.record(now, weight, cause, kind, zone, || text);
-        self.cluster.nodes[node.index()].story = event.or(cause);
+        let event = self.controller_event_recorder().record_no_execute_taint(now, node, cause);
+        self.cluster.nodes[node.index()].story = event;
         self.update_pod_wait_phases_on_node(now, node);
         self.sync_ready_condition_taint(now, node, calendar);
     }
@@ -410,7 +416,7 @@ impl ControllerTimers<'_> {
     fn queue_taint_immediately_if_enabled(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((server, _)) = self.api.leader(CONTROLLER_MANAGER) else { return };
         let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
-        if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
+        if is_immediate.holds(self.api.fleet.at(server).kind.minor, IMMEDIATE_TAINT_SINCE_MINOR) {
             self.controllers.node_lifecycle.queue_for_tainting(node);
             self.schedule_taint_poll(now, calendar);
         }

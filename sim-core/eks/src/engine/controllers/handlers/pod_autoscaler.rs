@@ -22,12 +22,12 @@ const HPA_CONTROLLER: Controller = Controller::HorizontalPodAutoscaler;
 const FIRST_SYNC_OFFSET_STREAM: StreamId = StreamId::new("autoscaler/phase");
 
 impl World {
-    /// Sets the total CPU load on a workload's pods, in millicores. `index` identifies the scenario step that does
-    /// this.
-    pub(crate) fn set_cpu_load(&mut self, now: SimTime, index: u32, workload: WorkloadId, milli_cpu: u64) {
+    /// Sets the total CPU load on a workload's pods, in millicores. `step_index` identifies the scenario step that
+    /// does this.
+    pub(crate) fn set_cpu_load(&mut self, now: SimTime, step_index: u32, workload: WorkloadId, milli_cpu: u64) {
         let name = &self.model.deployments[workload.index()].name;
         let message = || format!("CPU load on {name} changes to {milli_cpu}m");
-        let involved = InvolvedObjects::from(workload).with_dedup_key(u64::from(index));
+        let involved = InvolvedObjects::from(workload).with_dedup_key(u64::from(step_index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, message);
         self.kubelets.set_cpu_load(now, workload, milli_cpu, cause);
         self.cpu_handler().on_load_changed(now, workload);
@@ -84,8 +84,8 @@ impl World {
         let samples = if has_metrics { server.read_samples(now, workload) } else { PodMetricSamples::default() };
         if let Some(source) = samples.failed_source {
             let message = || {
-                let (name, source) =
-                    (&self.model.deployments[workload.index()].name, &self.model.deployments[source.index()].name);
+                let name = &self.model.deployments[workload.index()].name;
+                let source = &self.model.deployments[source.index()].name;
                 Message::from(format!("the HorizontalPodAutoscaler of {name} gets no metrics from {source}"))
                     .with_reason(source)
             };
@@ -126,10 +126,8 @@ impl ControllerTimers<'_> {
 
     /// Records that an HPA's sync ends at `end`, and schedules the next sync for one sync period after `end`.
     fn schedule_next_hpa_sync(&mut self, end: SimTime, workload: WorkloadId, calendar: &mut Calendar) {
-        let (replicas, defaults) = (
-            self.cluster.deployments[workload.index()].desired_replicas(),
-            HpaDefaults::from_parameters(&self.model.parameters),
-        );
+        let replicas = self.cluster.deployments[workload.index()].desired_replicas();
+        let defaults = HpaDefaults::from_parameters(&self.model.parameters);
         self.controllers.pod_autoscalers[workload.index()].finish_sync(end, replicas, defaults);
         let Some((_, generation)) = self.api.leader(HPA_CONTROLLER.component()) else { return };
         let next_sync = end + self.model.parameters.hpa.sync_period;
@@ -142,7 +140,7 @@ fn sources_of(metric: &Metric, metrics_server: Option<usize>, model: &Model) -> 
     let workloads = match metric {
         Metric::Resource { .. } => Vec::from_iter(metrics_server),
         Metric::Load(load) => {
-            load.served_by.iter().filter_map(|it| workloads_with_full_name(model, it).next()).collect()
+            load.served_by.iter().filter_map(|name| workloads_with_full_name(model, name).next()).collect()
         }
         _ => Vec::new(),
     };

@@ -6,7 +6,7 @@ use crate::api_op::ApiOp;
 use crate::engine::cluster::LeaderTimer;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::Component;
+use crate::ids::{Component, NodeId};
 use sim_kernel::SimTime;
 
 const CONTROLLER_MANAGER: Component = Component::ControllerManager;
@@ -20,9 +20,8 @@ impl World {
             return;
         }
         calendar.schedule(now + self.model.parameters.controllers.pod_gc_period, Event::PodGcTick(generation));
-        for pod in
-            self.controllers.pod_gc.excess_terminated_pods(self.model.parameters.controllers.terminated_pod_threshold)
-        {
+        let threshold = self.model.parameters.controllers.terminated_pod_threshold;
+        for pod in self.controllers.pod_gc.excess_terminated_pods(threshold) {
             if self.controllers.pod_gc.start_pod_deletion(pod) {
                 self.queue_controller_request(now, ApiOp::ForceDeletePod(pod), None, calendar);
             }
@@ -32,10 +31,8 @@ impl World {
                 self.queue_controller_request(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }
         }
-        let nodes = &self.cluster.nodes;
-        for node in
-            self.controllers.pod_gc.take_nodes_past_quarantine(now, |node| !nodes[node.index()].pods().is_empty())
-        {
+        let has_pods = |node: NodeId| !self.cluster.nodes[node.index()].pods().is_empty();
+        for node in self.controllers.pod_gc.take_nodes_past_quarantine(now, has_pods) {
             let cause = self.cluster.nodes[node.index()].story;
             let mut pods = self.cluster.nodes[node.index()].pods().to_vec();
             pods.retain(|pod| self.controllers.pod_gc.start_pod_deletion(*pod));

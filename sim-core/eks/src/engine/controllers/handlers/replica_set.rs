@@ -112,13 +112,8 @@ impl World {
         // The status is written even if pod creations failed, so that a rollout sees the pods that have become
         // available.
         if !self.update_replica_set_or_stateful_set_status(now, set, calendar) {
-            self.finish_controller_sync(
-                now,
-                self.cluster.replica_sets[set.index()].controller(),
-                set.0,
-                succeeded,
-                calendar,
-            );
+            let controller = self.cluster.replica_sets[set.index()].controller();
+            self.finish_controller_sync(now, controller, set.0, succeeded, calendar);
         }
     }
 

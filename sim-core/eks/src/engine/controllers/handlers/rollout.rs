@@ -8,7 +8,7 @@ use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
-use crate::objects::{ProgressiveDelivery, UpdateStrategy};
+use crate::objects::{ProgressiveDelivery, Rollout, UpdateStrategy};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 use std::sync::Arc;
@@ -32,17 +32,14 @@ impl World {
         let rollouts = Arc::clone(&self.controllers.rollout_settings);
         let rollout = &rollouts[id.index()];
         let state = &mut self.cluster.deployments[id.index()];
-        let (replicas, previous_replicas) = (state.desired_replicas(), state.swap_replicas_at_last_sync());
+        let replicas = state.desired_replicas();
+        let previous_replicas = state.swap_replicas_at_last_sync();
         let bounds = Strategy::from_rollout(replicas, rollout);
         if rollout.strategy == UpdateStrategy::RollingUpdate
             && previous_replicas != replicas
             && state.rollout_requested_at().is_some()
         {
-            let max_total =
-                |replicas: u32| replicas.saturating_add(Strategy::from_rollout(replicas, rollout).max_surge);
-            let scaled = changed_sizes(&sizes, |sizes| {
-                scale_proportionally(sizes, replicas, max_total(previous_replicas), max_total(replicas))
-            });
+            let scaled = proportional_resizes(&sizes, rollout, previous_replicas, replicas);
             if !scaled.is_empty() {
                 return scaled;
             }
@@ -52,20 +49,14 @@ impl World {
             sizes.push(ReplicaSetSize { set: PLACEHOLDER_REPLICA_SET_ID, wanted: 0, available: 0 });
         }
         let old = &sizes[..sizes.len() - 1];
+        let has_pods =
+            |size: &ReplicaSetSize| self.cluster.replica_sets[size.set.index()].has_pods_or_desired_replicas();
         let mut resizes = ReplicaSetResizes::new();
         match &rollout.strategy {
             // The new ReplicaSet is not scaled up until all old pods are gone, including terminating ones
             // (`rolloutRecreate`).
-            UpdateStrategy::Recreate
-                if old.iter().any(|replica_set| {
-                    self.cluster.replica_sets[replica_set.set.index()].has_pods_or_desired_replicas()
-                }) =>
-            {
-                return old
-                    .iter()
-                    .filter(|replica_set| replica_set.wanted > 0)
-                    .map(|replica_set| (replica_set.set, 0))
-                    .collect();
+            UpdateStrategy::Recreate if old.iter().any(has_pods) => {
+                return old.iter().filter(|size| size.wanted > 0).map(|size| (size.set, 0)).collect();
             }
             UpdateStrategy::Progressive(delivery)
                 if !old.is_empty() && self.controllers.argo_rollout_progress.contains_key(&id) =>
@@ -75,6 +66,7 @@ impl World {
             }
             _ => self.cluster.deployments[id.index()].roll(&mut sizes, bounds, |set, size| resizes.push((set, size))),
         }
+        // The new ReplicaSet is created even if it gets no pods yet.
         if creates_set && resizes.iter().all(|(set, _)| *set != PLACEHOLDER_REPLICA_SET_ID) {
             resizes.push((PLACEHOLDER_REPLICA_SET_ID, 0));
         }
@@ -91,7 +83,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let replicas = self.cluster.deployments[id.index()].desired_replicas();
-        let spec = RolloutSyncInput {
+        let input = RolloutSyncInput {
             strategy: delivery,
             replicas,
             rolling_update_limits: bounds,
@@ -99,7 +91,7 @@ impl World {
         };
         let progress = self.controllers.argo_rollout_progress.entry(id).or_default();
         let before = *progress;
-        progress.sync(now, spec, sizes);
+        progress.sync(now, input, sizes);
         let after = *progress;
         if let Some(until) = after.pause_until {
             self.controller_timers().enqueue_key_at(now, Controller::Deployment, id.0, until, calendar);
@@ -157,6 +149,12 @@ impl ControllerTimers<'_> {
         }
         times.len() as u32
     }
+}
+
+/// Returns the resizes that spread a change of a Deployment's replicas over its ReplicaSets during a rolling update.
+fn proportional_resizes(sizes: &[ReplicaSetSize], rollout: &Rollout, before: u32, after: u32) -> ReplicaSetResizes {
+    let max_total = |replicas: u32| replicas.saturating_add(Strategy::from_rollout(replicas, rollout).max_surge);
+    changed_sizes(sizes, |sizes| scale_proportionally(sizes, after, max_total(before), max_total(after)))
 }
 
 /// Applies `resize` to a copy of `sizes`, and returns the ReplicaSets whose size has changed, with their new sizes.

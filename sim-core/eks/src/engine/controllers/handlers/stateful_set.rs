@@ -28,14 +28,14 @@ impl World {
         let workload = self.cluster.replica_sets[set.index()].deployment;
         let index = self.cluster.stateful_set_index(workload).expect("the workload is a StatefulSet");
         let list_pods = |cluster: &ClusterState| cluster.stateful_sets[index].pods().collect();
-        let ready_unavailable = self.controller_timers().count_ready_but_unavailable_pods(
+        let ready_but_unavailable = self.controller_timers().count_ready_but_unavailable_pods(
             now,
             workload,
             (STATEFUL_SET_CONTROLLER, set.0),
             list_pods,
             calendar,
         );
-        self.cluster.replica_sets[set.index()].set_ready_but_unavailable_count(ready_unavailable);
+        self.cluster.replica_sets[set.index()].set_ready_but_unavailable_count(ready_but_unavailable);
         let (pods, min_ready) = (&self.cluster.pods, self.controllers.rollout_settings_of(workload).min_ready);
         let action =
             self.cluster.stateful_sets[index].sync(|pod| stateful_pod_state(&pods[pod.index()], now, min_ready));

@@ -30,12 +30,8 @@ impl World {
     ) {
         self.scheduler.cache_mut().taint(node, taint.clone());
         self.controllers.taint_eviction.add_custom_taint(node, taint.clone(), cause);
-        self.evict_pods_or_start_toleration_timers(
-            now,
-            staggered_time_for_node(&self.model, now, node),
-            node,
-            calendar,
-        );
+        let start = staggered_time_for_node(&self.model, now, node);
+        self.evict_pods_or_start_toleration_timers(now, start, node, calendar);
     }
 
     /// Removes a taint from a node, and retries the unschedulable pods.
@@ -68,12 +64,8 @@ impl World {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             self.controllers.taint_eviction.cancel_evictions_on_node(node);
             if !self.cluster.nodes[node.index()].is_deleted() {
-                self.evict_pods_or_start_toleration_timers(
-                    now,
-                    staggered_time_for_node(&self.model, now, node),
-                    node,
-                    calendar,
-                );
+                let start = staggered_time_for_node(&self.model, now, node);
+                self.evict_pods_or_start_toleration_timers(now, start, node, calendar);
             }
         }
     }
@@ -103,8 +95,12 @@ impl World {
             match controller.time_until_eviction(self.cluster.pods[pod.index()].deployment, &taints) {
                 None => controller.cancel_eviction(node, pod),
                 Some(duration) if duration == SimDuration::ZERO => self.delete_pod_for_taints(now, node, pod, calendar),
-                Some(duration) => deadlines
-                    .extend(controller.schedule_eviction(now, node, pod, start + duration).then_some(start + duration)),
+                Some(duration) => {
+                    let deadline = start + duration;
+                    if controller.schedule_eviction(now, node, pod, deadline) {
+                        deadlines.push(deadline);
+                    }
+                }
             }
         }
         deadlines.sort_unstable();
@@ -118,7 +114,9 @@ impl World {
     pub(crate) fn on_toleration_expired(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let due = self.controllers.taint_eviction.take_pods_due_for_eviction(now, node);
         if self.api.leader(Controller::TaintEviction.component()).is_some() {
-            due.into_iter().for_each(|pod| self.delete_pod_for_taints(now, node, pod, calendar));
+            for pod in due {
+                self.delete_pod_for_taints(now, node, pod, calendar);
+            }
         }
     }
 

@@ -12,9 +12,9 @@
 //! operation. An EBS operation in a zone without power is retried until the zone recovers.
 
 use crate::api_op::ApiOp;
-use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::PodObjectState;
+use crate::engine::cluster::{ClusterState, WatchedObject};
 use crate::engine::controllers::volumes::{Attachment, NodeHealth, Reconciliation};
 use crate::engine::event::steps::{PodStep, VolumeStep};
 use crate::engine::event::{Calendar, Event};
@@ -129,8 +129,8 @@ impl World {
             }
             Reconciliation::Wait(node, until) => {
                 self.controller_event_recorder().record_wait_for_force_detach(now, id, node);
-                if let Some((_, generation)) =
-                    self.api.leader(ATTACH_DETACH_CONTROLLER.component()).filter(|_| until > now)
+                if until > now
+                    && let Some((_, generation)) = self.api.leader(ATTACH_DETACH_CONTROLLER.component())
                 {
                     calendar.schedule(until, Event::Work(ATTACH_DETACH_CONTROLLER, id.0, generation));
                 }
@@ -174,7 +174,7 @@ impl World {
 
     fn notify_kubelet_of_volume(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         for pod in self.cluster.volumes.at(id).claiming_pods_on(&self.cluster.pods, node) {
-            let observed_at = now + self.draw_watch_delay(crate::engine::cluster::WatchedObject::Pod(pod));
+            let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), PodStep::Seen));
         }
     }
@@ -251,7 +251,8 @@ impl World {
             VolumeStep::Mounted | VolumeStep::Unmounted if is_stale => {}
             VolumeStep::Mounted => {
                 let volume = self.cluster.volumes.at_mut(id);
-                (volume.turns, volume.is_mounted) = (false, true);
+                volume.turns = false;
+                volume.is_mounted = true;
                 let node = volume.kubelet;
                 self.sync_pods_using_volume(now, id, node, calendar);
             }
@@ -291,20 +292,22 @@ impl World {
     }
 
     fn sync_pods_using_volume(&mut self, now: SimTime, id: VolumeId, node: Option<NodeId>, calendar: &mut Calendar) {
-        for pod in
-            node.map_or_else(Vec::new, |node| self.cluster.volumes.at(id).claiming_pods_on(&self.cluster.pods, node))
-        {
+        let Some(node) = node else { return };
+        for pod in self.cluster.volumes.at(id).claiming_pods_on(&self.cluster.pods, node) {
             self.sync_pod(now, pod, calendar);
         }
     }
 
+    /// Starts billing a new volume, and binds the pods that were waiting for it to the nodes chosen for them.
     fn on_volume_created(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
         self.cluster.volumes.at_mut(id).exists = true;
         self.billing().start_volume(now, id);
         for pod in self.cluster.volumes.at(id).pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
-            if let (PodObjectState::Pending, Some(node), cause) = (state.object(), state.node, state.story) {
-                self.queue_controller_request(now, ApiOp::BindPod(pod, node), cause, calendar);
+            if state.object() == PodObjectState::Pending
+                && let Some(node) = state.node
+            {
+                self.queue_controller_request(now, ApiOp::BindPod(pod, node), state.story, calendar);
             }
         }
     }
@@ -324,7 +327,8 @@ impl VolumeOperations<'_> {
     pub(super) fn on_detach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.at(id).attachment == Attachment::Attached(node) {
             let volume = self.cluster.volumes.at_mut(id);
-            (volume.attachment, volume.is_told) = (Attachment::Detaching(node), false);
+            volume.attachment = Attachment::Detaching(node);
+            volume.is_told = false;
             let distribution = self.model.parameters.volumes.detach_time.clone();
             self.schedule_step(now, id, &distribution, VolumeStep::Detached, calendar);
         }
@@ -361,12 +365,12 @@ impl VolumeOperations<'_> {
         calendar: &mut Calendar,
     ) {
         let volume = self.cluster.volumes.at_mut(id);
-        let (entity, generation) =
-            (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.generation());
+        let entity = u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal);
+        let generation = volume.generation();
         let ordinal = volume.next_draw();
         let time = distribution.duration(&mut self.key.draw(OPERATION_TIME_STREAM, entity, ordinal));
-        let (zone, is_ebs_operation) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
-        let delay = if is_ebs_operation { self.faults.ebs_delay(zone) } else { SimDuration::ZERO };
+        let is_ebs_operation = !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted);
+        let delay = if is_ebs_operation { self.faults.ebs_delay(volume.zone) } else { SimDuration::ZERO };
         calendar.schedule(now + time + delay, Event::Volume(id, generation, step));
     }
 }

@@ -1,5 +1,5 @@
-//! Reads the metrics of a workload's pods, as metrics-server or an adapter reports them to the HPA controller. The pods are
-//! classified as measured, unready or missing, following `groupPods` in
+//! Reads the metrics of a workload's pods, as metrics-server or an adapter reports them to the HPA controller. The pods
+//! are classified as measured, unready or missing, following `groupPods` in
 //! `pkg/controller/podautoscaler/replica_calculator.go`.
 
 use super::replica_calculator::LoadReading;
@@ -16,6 +16,8 @@ use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::{CPU_INITIALIZATION_PERIOD, Metric, MetricResource};
 use sim_kernel::{RunKey, SimDuration, SimTime};
+
+const BYTES_PER_MIB: u64 = 1 << 20;
 
 /// The resource usage of pods, as metrics-server last scraped it.
 pub(crate) struct MetricsServer<'a> {
@@ -60,6 +62,7 @@ impl MetricsServer<'_> {
         samples
     }
 
+    /// Returns whether a workload that serves metrics has a Ready pod on a running node.
     fn is_up(&self, source: WorkloadId) -> bool {
         self.active_pods(source).any(|(_, pod)| pod.is_ready() && self.is_on_running_node(pod))
     }
@@ -72,7 +75,9 @@ impl MetricsServer<'_> {
     fn load_reading(&self, workload: WorkloadId, total: f64) -> LoadReading {
         let mut reading = LoadReading::default();
         for (_, pod) in self.active_pods(workload) {
-            reading.ready_pods += u32::from(pod.is_ready());
+            if pod.is_ready() {
+                reading.ready_pods += 1;
+            }
             if pod.is_pending() {
                 reading.pods.unready_pods += 1;
             } else {
@@ -80,7 +85,7 @@ impl MetricsServer<'_> {
                 reading.pods.add_running_pod(reports.then_some(0));
             }
         }
-        reading.pods.total_usage = (total * 1e3 + 0.5) as u64;
+        reading.pods.total_usage = round_milli_units(total * 1e3);
         reading
     }
 
@@ -94,49 +99,50 @@ impl MetricsServer<'_> {
     /// Returns the CPU usage of a workload's pods at the last scrape. The second value is the part of that usage that
     /// comes from sidecars, in millicores.
     fn cpu_samples(&self, now: SimTime, workload: WorkloadId, scrape: SimTime) -> (MetricSummary, u64) {
-        let mut groups = MetricSummary::default();
+        let mut summary = MetricSummary::default();
         let Some(cpu) = self.cpu_model.filter(|cpu| cpu.workload_profiles[workload.index()].uses_cpu()) else {
-            return (groups, 0);
+            return (summary, 0);
         };
         let window = self.model.parameters.hpa.metrics_period;
         let (mut total, mut sidecar_total) = (0.0_f64, 0.0_f64);
-        self.active_pods(workload).for_each(|(id, pod)| {
+        let samples = &cpu.metrics_server_samples;
+        for (id, pod) in self.active_pods(workload) {
             let is_starting = pod.containers() == Containers::Started;
-            let sample = cpu
-                .metrics_server_samples
-                .sample_of(id)
-                .filter(|_| is_starting || was_running_at_scrape(pod, cpu.metrics_server_samples.scraped_at()));
-            let sampled_at = sample.map(|_| cpu.metrics_server_samples.scraped_at()).or(is_starting.then_some(scrape));
+            let is_scraped = is_starting || was_running_at_scrape(pod, samples.scraped_at());
+            let sample = if is_scraped { samples.sample_of(id) } else { None };
+            // A starting pod without a sample counts as measured, with a usage of 0.
+            let sampled_at = if sample.is_some() { Some(samples.scraped_at()) } else { is_starting.then_some(scrape) };
             if pod.is_pending() || sampled_at.is_some_and(|at| is_cpu_sample_from_startup(pod, now, at, window)) {
-                groups.unready_pods += 1;
-                return;
+                summary.unready_pods += 1;
+                continue;
             }
             total += sample.map_or(0.0, |sample| sample.main_container + sample.sidecars);
             sidecar_total += sample.map_or(0.0, |sample| sample.sidecars);
-            groups.add_running_pod(sampled_at.map(|_| 0)); // the usage of all pods is set below
-        });
+            summary.add_running_pod(sampled_at.map(|_| 0)); // The usage of all pods is set below.
+        }
         // Round the total instead of each sample, so that rounding errors do not accumulate.
-        groups.total_usage = round_to_millicores(total);
-        (groups, round_to_millicores(sidecar_total))
+        summary.total_usage = round_milli_units(total);
+        (summary, round_milli_units(sidecar_total))
     }
 
     /// Returns the pods' memory usage in MiB. Readiness does not matter for memory.
     fn memory_samples(&self, workload: WorkloadId, scrape: SimTime) -> MetricSummary {
         let spec = &self.model.deployments[workload.index()];
         let default_usage = spec.control.memory.used_mib.unwrap_or(spec.requests.memory_mib);
-        let mut groups = MetricSummary::default();
+        let mut summary = MetricSummary::default();
         for (id, pod) in self.active_pods(workload) {
             if pod.is_pending() {
-                groups.unready_pods += 1;
+                summary.unready_pods += 1;
                 continue;
             }
-            let base = self.kubelets.pod_memory().usage_of(id).map_or(default_usage, |usage| usage.at(scrape) >> 20);
+            let base =
+                self.kubelets.pod_memory().usage_of(id).map_or(default_usage, |usage| usage.at(scrape) / BYTES_PER_MIB);
             let used = base.saturating_add(self.faults.pod_stress_demand(self.cluster, id, scrape).memory_mib);
-            groups.add_running_pod(
+            summary.add_running_pod(
                 (was_running_at_scrape(pod, scrape) || pod.containers() == Containers::Started).then_some(used),
             );
         }
-        groups
+        summary
     }
 }
 
@@ -160,7 +166,8 @@ fn is_cpu_sample_from_startup(pod: &Pod, now: SimTime, scrape: SimTime, window: 
     !pod.is_ready() && pod.ready_since.is_none()
 }
 
-/// Rounds to whole millicores. Avoids `f64::round`, which is a slow library call on processors without SSE 4.1.
-fn round_to_millicores(milli_cpu: f64) -> u64 {
-    (milli_cpu + 0.5) as u64
+/// Rounds a value in thousandths, such as millicores. Avoids `f64::round`, which is a slow library call on processors
+/// without SSE 4.1.
+fn round_milli_units(value: f64) -> u64 {
+    (value + 0.5) as u64
 }

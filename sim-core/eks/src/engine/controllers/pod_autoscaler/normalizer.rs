@@ -13,6 +13,12 @@ const SCALE_UP_LIMIT_MINIMUM: u32 = 4;
 /// replicas, whichever adds more (`GenerateHPAScaleUpRules`).
 const DEFAULT_SCALE_UP_PODS: u32 = 4;
 
+#[derive(Clone, Copy)]
+enum Direction {
+    Up,
+    Down,
+}
+
 /// The recent recommendations and scale events of an autoscaler.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ScalingHistory {
@@ -90,13 +96,11 @@ impl ScalingHistory {
         let all_pods_policy = ScalingPolicy::Percent(100, period);
         if stabilized > current {
             let default_policies = [ScalingPolicy::Pods(DEFAULT_SCALE_UP_PODS, period), all_pods_policy];
-            current
-                + self.allowed_replica_change(now, scale_up, &default_policies, current, true).min(stabilized - current)
+            let allowed = self.allowed_replica_change(now, scale_up, &default_policies, current, Direction::Up);
+            current + allowed.min(stabilized - current)
         } else {
-            current
-                - self
-                    .allowed_replica_change(now, scale_down, &[all_pods_policy], current, false)
-                    .min(current - stabilized)
+            let allowed = self.allowed_replica_change(now, scale_down, &[all_pods_policy], current, Direction::Down);
+            current - allowed.min(current - stabilized)
         }
     }
 
@@ -106,16 +110,16 @@ impl ScalingHistory {
         &mut self,
         now: SimTime,
         desired: u32,
-        up: SimDuration,
-        down: SimDuration,
+        up_window: SimDuration,
+        down_window: SimDuration,
     ) -> (u32, u32) {
-        while self.recommendations.front().is_some_and(|(at, _)| *at + up.max(down) <= now) {
+        while self.recommendations.front().is_some_and(|(at, _)| *at + up_window.max(down_window) <= now) {
             self.recommendations.pop_front();
         }
         let within = |window: SimDuration| {
             self.recommendations.iter().filter(move |(at, _)| *at + window > now).map(|(_, replicas)| *replicas)
         };
-        let range = (within(up).fold(desired, u32::min), within(down).fold(desired, u32::max));
+        let range = (within(up_window).fold(desired, u32::min), within(down_window).fold(desired, u32::max));
         // If the recommendation equals the previous one, update that entry's time instead of adding an entry. A
         // workload with a steady load then needs only one entry.
         match self.recommendations.back_mut() {
@@ -133,19 +137,19 @@ impl ScalingHistory {
         rules: &ScalingRules,
         default_policies: &[ScalingPolicy],
         current: u32,
-        is_scale_up: bool,
+        direction: Direction,
     ) -> u32 {
         let current = f64::from(current);
         let allowed_by = |policy: &ScalingPolicy| {
             let recent = self.scale_events.iter().filter(|(at, _)| *at + period_of(*policy) > now);
             let period_start_replicas = current - recent.map(|(_, change)| change).sum::<i64>() as f64;
-            let change = match (*policy, is_scale_up) {
-                (ScalingPolicy::Pods(pods, _), true) => period_start_replicas + f64::from(pods) - current,
-                (ScalingPolicy::Pods(pods, _), false) => current - (period_start_replicas - f64::from(pods)),
-                (ScalingPolicy::Percent(percent, _), true) => {
+            let change = match (*policy, direction) {
+                (ScalingPolicy::Pods(pods, _), Direction::Up) => period_start_replicas + f64::from(pods) - current,
+                (ScalingPolicy::Pods(pods, _), Direction::Down) => current - (period_start_replicas - f64::from(pods)),
+                (ScalingPolicy::Percent(percent, _), Direction::Up) => {
                     (period_start_replicas * (1.0 + f64::from(percent) / 100.0)).ceil() - current
                 }
-                (ScalingPolicy::Percent(percent, _), false) => {
+                (ScalingPolicy::Percent(percent, _), Direction::Down) => {
                     current - (period_start_replicas * (1.0 - f64::from(percent) / 100.0)).trunc()
                 }
             };

@@ -21,7 +21,8 @@ impl MetricSummary {
     pub(super) fn add_running_pod(&mut self, sample: Option<u64>) {
         match sample {
             Some(usage) => {
-                (self.sampled_pods, self.total_usage) = (self.sampled_pods + 1, self.total_usage.saturating_add(usage))
+                self.sampled_pods += 1;
+                self.total_usage = self.total_usage.saturating_add(usage);
             }
             None => self.pods_without_metrics += 1,
         }
@@ -31,15 +32,15 @@ impl MetricSummary {
 /// The value of a custom or external metric.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LoadReading {
-    /// The pods that report it. Their usage is the metric's total, in thousandths as in upstream.
-    pub pods: MetricSummary,
-    pub ready_pods: u32,
+    /// The pods that report the metric. Their usage is the metric's total, in thousandths as in upstream.
+    pub(super) pods: MetricSummary,
+    pub(super) ready_pods: u32,
 }
 
 /// The HPA's tolerances for scaling up and down. The HPA does not scale while the ratio of usage to target is between
 /// `1 - down` and `1 + up`.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Tolerances {
+pub(super) struct Tolerances {
     pub(super) up: f64,
     pub(super) down: f64,
 }

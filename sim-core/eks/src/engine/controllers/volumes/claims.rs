@@ -1,6 +1,6 @@
 //! Creates the volumes for the PersistentVolumeClaims in the model.
 
-use super::{Volume, Volumes};
+use super::{SHARED_CLAIM_ORDINAL, Volume, Volumes};
 use crate::ids::{VolumeId, WorkloadId};
 use crate::model::Model;
 use crate::objects::VolumeClaim;
@@ -32,21 +32,23 @@ impl Volumes {
             let has_template = |set: &usize| Spec::of(model).workload(*set).volume_claim_template_gib().is_some();
             if let (Some(set), Some(zone)) = (index.find(name).filter(has_template), zone_of(claim)) {
                 let id = volumes.get_or_create_for_ordinal(WorkloadId(set as u32), *ordinal);
-                (volumes.at_mut(id).zone, volumes.at_mut(id).exists) = (Some(zone), true);
+                let volume = volumes.at_mut(id);
+                volume.zone = Some(zone);
+                volume.exists = true;
             }
         }
         for group in shared_claim_groups(model) {
-            let claims = || group.claims.iter().map(|claim| &claims[*claim]);
+            let group_claims = || group.claims.iter().map(|claim| &claims[*claim]);
             let workloads = || group.workloads.iter().map(|workload| WorkloadId(*workload as u32));
-            let zone = claims().find_map(zone_of);
-            let shared_gib = Some(claims().map(|claim| claim.size_gib).fold(0, u64::saturating_add));
+            let zone = group_claims().find_map(zone_of);
+            let shared_gib = Some(group_claims().map(|claim| claim.size_gib).fold(0, u64::saturating_add));
             let first = workloads().next().expect("a claim group has a workload");
             let id = VolumeId(volumes.table.len() as u32);
             volumes.table.push(Volume {
                 zone,
                 exists: zone.is_some(),
                 shared_claim_gib: shared_gib,
-                ..Volume::new(first, u32::MAX)
+                ..Volume::new(first, SHARED_CLAIM_ORDINAL)
             });
             volumes.shared_by_workload.extend(workloads().map(|workload| (workload, id)));
         }
