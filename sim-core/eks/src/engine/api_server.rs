@@ -18,18 +18,29 @@
 //! `Objects::exact` selects full simulation for a whole run. If a handler schedules an event that can make requests
 //! fail, it must also call `FastPathState::register_upcoming_disruption`.
 //!
-//! | Files | Contents |
+//! | To find | Open |
 //! | --- | --- |
-//! | `state`, `server`, `fleet`, `scaling` | the shared state, one API server, the instances and their size |
-//! | `requests`, `request_costs` | the requests in flight, and their seats and CPU time |
-//! | `authentication`, `flow_control`, `webhooks` | the stages that can reject a request |
-//! | `cores`, `memory`, `watch_cache`, `watchers` | the resources of one API server |
-//! | `pod_watches` | the watches that fall behind, and when they are ended |
-//! | `load_balancer`, `health` | the NLB, and the health of its targets |
-//! | `fast_path`, `load_meter` | the state and samples of the fast path, and the load that ends it |
+//! | a request's path from its client and back; client timeouts | `handlers/request`, `requests` |
+//! | its path inside the server: 429, `--request-timeout`, OOM kills | `handlers/request_processing` |
+//! | IAM tokens, STS, the token cache, 401 | `authentication`, `handlers/authentication` |
+//! | API Priority and Fairness: `nominalConcurrencyShares`, `lendablePercent`, borrowing | `flow_control` |
+//! | fair queuing and `queueLengthLimit`; `handSize` | `flow_control/priority_level`, `flow_control/shuffle_sharding` |
+//! | the seats of a LIST or a write; `Retry-After` | `flow_control/work_estimator`, `flow_control/retry_after` |
+//! | a request's flow distinguisher and CPU time; WatchList | `request_costs` |
+//! | admission webhooks: `failurePolicy`; `timeoutSeconds` and matching | `handlers/admission_webhooks`, `webhooks` |
+//! | the watch cache's history, and "too old resource version" | `watch_cache` |
+//! | the number of watchers; slow watchers, and when they are ended | `watchers`, `pod_watches` |
+//! | one API server and its resources; all of them together | `server`, `cores`, `memory`; `state`, `fleet` |
+//! | `--shutdown-delay-duration`, draining, restarts, replacement of a failed instance | `handlers/lifecycle` |
+//! | upgrades, version skew, end of support, tier changes, rollback | `handlers/rolling_update` |
+//! | automatic scaling of a standard control plane | `scaling` |
+//! | the NLB's health thresholds, cross-zone routing, fail-open and DNS addresses | `load_balancer` |
+//! | `/readyz`; when the NLB checks it, deregistration, zonal shifts | `health`, `handlers/load_balancer` |
+//! | when the fast path is enabled | `handlers/fast_path_checks`, `load_meter` |
+//! | which requests take the fast path, and its samples | `handlers/fast_path_requests`, `fast_path` |
+//! | the steady demand on the control plane, computed without a simulation | `demand` |
 //!
-//! `handlers/request.rs` moves a request between its client and an API server. `handlers/request_processing.rs`
-//! processes the request inside the server. The thresholds of the fast path are in `objects/fast_path_limits.rs`.
+//! The thresholds of the fast path are in `objects/fast_path_limits.rs`.
 //!
 //! Entry points:
 //!
@@ -49,8 +60,6 @@
 //! - API server lifecycle: crashes, restarts, graceful shutdown, replacement in another zone, scaling with load, and
 //!   rolling upgrades. A tier change also changes the scheduler and controller rates. From Kubernetes 1.34, the
 //!   provisioned tiers have more seats.
-//! - Controllers and scheduler: leader election with Leases. Each controller has its own client, rate limit, workers
-//!   and backoff. A scheduling cycle takes longer the more nodes it evaluates.
 
 pub(crate) mod authentication;
 pub(crate) mod cores;

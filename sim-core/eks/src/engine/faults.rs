@@ -10,13 +10,21 @@
 //! API. They are retried for as long as the API server rejects writes. A stop condition cancels all reversible faults,
 //! as in AWS Fault Injection Service. It does not restore destroyed resources.
 //!
-//! | Files | Contents |
+//! | To find | Open |
 //! | --- | --- |
-//! | `state`, `scale_order` | the schedule and the active faults |
-//! | `selector` | the random selection of target nodes and pods |
-//! | `effects`, `stress` | the combined effect of the active faults on a pod or node |
-//! | `messages` | the timeline events with which faults begin and end |
-//! | `alarm` | the alarm of a stop condition |
+//! | the order of the steps; the active faults, and how their delays and error rates add up | `state` |
+//! | when a step is applied or retried, and which component carries out a change | `handlers/schedule`, `scale_order` |
+//! | what each kind of fault does when it begins and ends | `handlers` |
+//! | which nodes and pods `share` and `count` select | `selector` |
+//! | which API server or etcd member is selected; "fault has no effect" | `handlers/selection` |
+//! | zone power loss; API server crashes and restarts | `handlers/control_plane` |
+//! | node stops, reboots and termination; stopped kubelets; revoked credentials | `handlers/nodes` |
+//! | pod deletion, killed containers, injected CrashLoopBackOff | `handlers/pods`, `handlers/snapshot_crash_loops` |
+//! | latency, packet loss and DiskPressure of a pod or node; node partitions | `effects`, `handlers/network` |
+//! | CPU and memory stress | `stress` |
+//! | AWS API errors and EBS outages; nodeadm's timeout | `handlers/aws`, `handlers/bootstrap` |
+//! | stop conditions: when the alarm fires, and what it cancels | `alarm`, `handlers/stop_conditions` |
+//! | the timeline events with which faults begin and end | `messages`, `handlers/timeline` |
 //!
 //! Entry points: `start_plan_steps`, `handle_plan_step_event`, `end_expired_faults` and `check_stop_condition`. A new
 //! kind of fault needs an arm in `apply_effect` and `revert_effect`, or a query in the component that it affects.

@@ -8,9 +8,12 @@
 //! Every attempt to renew or read a Lease is an API request, so elections fail when the API server or etcd fails. Not
 //! modelled: the elections of add-ons such as the AWS Load Balancer Controller.
 //!
-//! The `lease` module models the Lease and the role of each candidate. The `candidates` module computes the times of
-//! the attempts. While the control plane is in a steady state, the simulator saves work by computing most attempts in
-//! bulk instead of scheduling an event for each (the API server's "fast path").
+//! | To find | Open |
+//! | --- | --- |
+//! | `--leader-elect-lease-duration`, `--leader-elect-renew-deadline`: when a Lease expires | `lease` |
+//! | `--leader-elect-retry-period` and its jitter; `ReleaseOnCancel` | `candidates` |
+//! | stepping down ("leaderelection lost"), the restart, and a new leader's informer sync | `handlers` |
+//! | the attempts that a steady control plane computes in bulk | `api_server/handlers/leader_lease_requests` |
 //!
 //! Entry points: `handle_candidate_event`, `on_leader_lease_committed`, `on_leader_lease_response` and
 //! `stop_election_candidate`. `ApiLayer` holds the Leases, and has `leader` and `start_leader_election`.

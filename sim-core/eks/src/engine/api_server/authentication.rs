@@ -146,7 +146,7 @@ impl ApiLayer {
         for node in (0..clients.kubelets.len() as u32).map(NodeId) {
             let connection = connections.at(clients.kubelets[node.index()].connection);
             let ConnectionState::Open { server, .. } = connection.state else { continue };
-            let remaining: SimDuration = ttl.scaled(key.draw(INITIAL_CACHE_TTL_STREAM, u64::from(node.0), 0).uniform());
+            let remaining = ttl.scaled(key.draw(INITIAL_CACHE_TTL_STREAM, u64::from(node.0), 0).uniform());
             let renewed_at = next_token_renewal(parameters, key, node, SimTime::ZERO);
             self.token_caches[server.index()].insert(node, renewed_at, SimTime::ZERO + remaining);
         }

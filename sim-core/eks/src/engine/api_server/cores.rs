@@ -44,6 +44,7 @@ pub struct Cores {
     /// A bit mask of the idle cores.
     idle_mask: u128,
     time_slice: SimDuration,
+    /// The waiting jobs, each with the CPU time that it still needs.
     run_queue: VecDeque<(CpuJob, SimDuration)>,
     /// The total CPU time that the queued jobs need for their next time slice.
     queued_slice_time: SimDuration,
@@ -81,7 +82,7 @@ impl Cores {
         let count = count.clamp(1, Self::MOST);
         Cores {
             cores: vec![Core::default(); count as usize],
-            idle_mask: u128::MAX >> (Self::MOST - count),
+            idle_mask: Self::all_idle_mask(count),
             time_slice: slice,
             run_queue: VecDeque::new(),
             queued_slice_time: SimDuration::ZERO,
@@ -91,6 +92,11 @@ impl Cores {
             jobs_finished: 0,
             jobs_dropped: 0,
         }
+    }
+
+    #[inline]
+    fn all_idle_mask(core_count: u64) -> u128 {
+        u128::MAX >> (Self::MOST - core_count)
     }
 
     /// Returns the number of cores.
@@ -122,9 +128,10 @@ impl Cores {
     /// fraction of cores that are idle. It delays no job.
     #[inline]
     pub fn charge_wakeup_cpu(&mut self, cpu: SimDuration) {
-        self.busy_time += match self.idle_mask == u128::MAX >> (Self::MOST - self.cores.len() as u64) {
-            true => cpu,
-            false => cpu.scaled(f64::from(self.idle_mask.count_ones()) / self.cores.len() as f64),
+        self.busy_time += if self.idle_mask == Self::all_idle_mask(self.cores.len() as u64) {
+            cpu
+        } else {
+            cpu.scaled(f64::from(self.idle_mask.count_ones()) / self.cores.len() as f64)
         };
     }
 
@@ -145,11 +152,11 @@ impl Cores {
     /// Submits a job that needs `cpu` time. The caller must then schedule the timers from [`Cores::pop_timer`].
     pub fn submit(&mut self, now: SimTime, job: CpuJob, cpu: SimDuration) {
         self.jobs_arrived += 1;
-        // `collects` has already counted the CPU time of a fan-out job.
+        // `charge_fan_out_cpu` has already counted the CPU time of a fan-out job.
         if job != CpuJob::FanOut {
             self.busy_time += cpu;
         }
-        if self.idle_mask != 0 {
+        if self.has_idle_core() {
             let core = self.idle_mask.trailing_zeros() as usize;
             self.idle_mask &= self.idle_mask - 1;
             return self.start_job(core, now, job, cpu);
@@ -201,7 +208,7 @@ impl Cores {
             dropped.extend(core.job.take().map(|running| running.job));
             core.timer_generation += 1;
         }
-        self.idle_mask = u128::MAX >> (Self::MOST - self.cores.len() as u64);
+        self.idle_mask = Self::all_idle_mask(self.cores.len() as u64);
         dropped
     }
 
@@ -218,10 +225,10 @@ impl Cores {
     }
 
     fn dequeue(&mut self) -> Option<(CpuJob, SimDuration)> {
-        let next = self.run_queue.pop_front()?;
+        let (job, cpu) = self.run_queue.pop_front()?;
         self.queued_slice_time =
-            SimDuration::from_nanos(self.queued_slice_time.as_nanos() - next.1.min(self.time_slice).as_nanos());
-        Some(next)
+            SimDuration::from_nanos(self.queued_slice_time.as_nanos() - cpu.min(self.time_slice).as_nanos());
+        Some((job, cpu))
     }
 
     /// Returns how long a new short job would wait for a core: until every queued job has run for one slice.

@@ -6,7 +6,8 @@
 mod imbalance;
 
 use super::fleet::ApiServerSpec;
-use super::flow_control::{FlowControl, ListSize, Width};
+use super::flow_control::{FlowControl, LIST_SEATS_BY_BYTES_SINCE_MINOR, ListSize, Width};
+use super::memory::BYTES_PER_GIB;
 use crate::api_op::{ApiOp, Level, User, WorkKind};
 use crate::engine::clients::in_cluster::{call_of, unhindered_rate};
 use crate::engine::settings::{control_plane_scaling_step, parameters_for_api_server};
@@ -18,7 +19,9 @@ use crate::quantity::{BYTES_PER_GB, Backend, Tier};
 use crate::spec::Spec;
 use sim_kernel::SimDuration;
 
-const BYTES_PER_GIB: f64 = 1_073_741_824.0;
+/// The `client` of a replayed stream. Its sender's requests with different verbs are replayed by different clients, so
+/// only the name of the sender identifies it.
+const REPLAYING_CLIENT: usize = usize::MAX;
 /// The writes to the Pod when one is replaced: its creation, binding, two status updates, deletion and removal.
 const POD_WRITES_PER_REPLACEMENT: f64 = 6.0;
 /// The status updates of its ReplicaSet and Deployment.
@@ -37,7 +40,8 @@ pub struct ClusterSize {
     pub growth: f64,
 }
 
-/// Requests of one kind. Their `per_second` is the rate in the whole cluster, and their `client` only tells senders apart.
+/// Requests of one kind. Their `per_second` is the rate in the whole cluster, and their `client` only tells senders
+/// apart.
 #[derive(Clone, Debug)]
 pub struct RequestStream {
     /// The verb.
@@ -84,6 +88,25 @@ struct ServerCost {
     in_flight: f64,
     /// The memory of one response to a list.
     response_bytes: f64,
+    /// `cores`, plus the cores that all API servers need to send the stream's writes to their watchers.
+    cores_with_fan_out: f64,
+}
+
+/// The operation and the size of each request of a stream.
+struct RequestShape {
+    op: ApiOp,
+    objects: u64,
+    object_bytes: u64,
+    response_mb: f64,
+    is_listed_from_etcd: bool,
+}
+
+/// What all streams take on an etcd member.
+#[derive(Default)]
+struct EtcdLoad {
+    cores: f64,
+    writes_per_second: f64,
+    written_bytes_per_second: f64,
 }
 
 impl ClusterSize {
@@ -142,7 +165,8 @@ impl RequestStream {
 
     /// Returns all steady requests of a model whose cluster has `size`. Clients that a step starts are left out.
     pub fn of_model(model: &Model, size: ClusterSize) -> Vec<RequestStream> {
-        let (bytes, replacements) = (&model.parameters.object_bytes, model.churn / 2.0 * size.growth);
+        let bytes = &model.parameters.object_bytes;
+        let replacements = model.churn / 2.0 * size.growth;
         let churn = |resource, writes: f64, bytes| {
             RequestStream::new(WorkloadCall::Update, resource, "pod churn", Level::WorkloadHigh, replacements * writes)
                 .with_bytes(bytes)
@@ -214,7 +238,11 @@ fn streams_of_client(model: &Model, index: usize, size: ClusterSize) -> Vec<Requ
         None => size.nodes,
     };
     // An agent's load grows with the nodes, and that of a closed loop does not grow at all.
-    kinds.iter_mut().filter(|_| client.replicas.is_some()).for_each(|kind| kind.grow(size.growth));
+    if client.replicas.is_some() {
+        for kind in &mut kinds {
+            kind.grow(size.growth);
+        }
+    }
     if kinds.is_empty() {
         kinds.push(ApiRequests { per_second: unhindered_rate(client, &model.parameters), ..ApiRequests::default() });
     }
@@ -235,8 +263,7 @@ fn streams_of_client(model: &Model, index: usize, size: ClusterSize) -> Vec<Requ
         call: client.does,
         requests: ApiRequests {
             per_second: kind.per_second * processes as f64,
-            // A sender's requests with different verbs are replayed by different clients.
-            client: if is_replaying { usize::MAX } else { index },
+            client: if is_replaying { REPLAYING_CLIENT } else { index },
             processes: if is_replaying {
                 kind.processes
             } else {
@@ -272,89 +299,38 @@ impl ControlPlaneDemand {
     /// Computes the demand of `streams` on API servers and an etcd with `parameters`.
     pub fn of(model: &Model, parameters: &Parameters, streams: &[RequestStream], size: ClusterSize) -> Self {
         let (api, etcd, bytes) = (&parameters.api_server, &parameters.etcd, &parameters.object_bytes);
-        let (load, servers) = (&model.objects.api_load, api.count as f64);
+        let load = &model.objects.api_load;
+        let servers = api.count as f64;
         let flow_control = FlowControl::new(&parameters.flow_control);
         let mut demand = ControlPlaneDemand::default();
         let mut costs = Vec::with_capacity(streams.len());
-        let (mut wake_ups, mut writes, mut written_bytes, mut etcd_cores) = (0.0, 0.0, 0.0, 0.0);
-        for RequestStream { call, requests } in streams {
-            let op = ApiOp::Workload(call_of(*call, requests), User::ServiceAccount(0));
-            let (rate, level) = (requests.per_second, requests.level.unwrap_or(Level::WorkloadLow));
-            let (objects, size) =
-                (requests.objects.unwrap_or(1), requests.object_bytes.unwrap_or(op.object_bytes(parameters)));
-            let response_mb = (objects * size) as f64 * 1e-6;
-            let is_listed_from_etcd = op.work() == WorkKind::List && !api.lists_from_cache;
-            let decoding = if is_listed_from_etcd { response_mb / api.cache_mb_per_s } else { 0.0 };
-            let cpu = (op.mean_cpu_seconds(requests.speaks_protobuf(), (objects, size), api) + decoding)
-                * load.cpu_factor.unwrap_or(1.0);
-            let max_seats = flow_control.max_seats_per_request(level);
-            let (width, fan_out) = match op.work() {
-                WorkKind::Write => {
-                    writes += rate;
-                    written_bytes += rate * (size + bytes.revision) as f64;
-                    etcd_cores += rate * (etcd.proposal_cpu.as_secs_f64() + response_mb / etcd.write_mb_per_s);
-                    let fan_out = op.caching_cpu(size, parameters) + api.watch_event_cpu * u64::from(requests.watchers);
-                    (
-                        Width::of_write(requests.watchers.into(), max_seats, &parameters.flow_control),
-                        fan_out.as_secs_f64(),
-                    )
-                }
-                _ if *call == WorkloadCall::List => {
-                    let by_bytes = parameters.flow_control.list_seats_by_bytes.holds(model.cluster.version.minor, 34);
-                    let list = ListSize { objects, bytes: objects * size, streamed: true, by_bytes };
-                    (Width::of_list(list, max_seats, &parameters.flow_control), 0.0)
-                }
-                _ => (Width::ONE, 0.0),
-            };
-            if op.work() != WorkKind::Cached {
-                let read_mb = if op.work() == WorkKind::QuorumRead || is_listed_from_etcd { response_mb } else { 0.0 };
-                etcd_cores += rate * (etcd.request_cpu.as_secs_f64() + read_mb / etcd.read_mb_per_s) / 3.0;
-            }
-            // A real request also holds its seats while it waits for admission webhooks and for its client.
-            let held_s = (cpu + etcd_seconds(op.work(), response_mb, parameters))
-                .max(requests.measured_latency_s.unwrap_or(0.0));
-            costs.push(ServerCost {
-                level,
-                cores: rate * cpu,
-                seats: rate * (width.held() as f64 * held_s + f64::from(width.last) * width.after.as_secs_f64()),
-                in_flight: rate * held_s,
-                response_bytes: if *call == WorkloadCall::List {
-                    response_mb * 1e6 * api.list_memory_factor
-                } else {
-                    0.0
-                },
-            });
-            wake_ups += rate / servers + if op.work() == WorkKind::Write { rate } else { 0.0 };
-            demand.cores_by_stream.push(rate * (cpu + fan_out * servers));
+        let mut etcd_load = EtcdLoad::default();
+        let mut wake_ups = 0.0;
+        for stream in streams {
+            let rate = stream.requests.per_second;
+            let shape = RequestShape::of(stream, parameters);
+            let cost = ServerCost::of(stream, &shape, model, parameters, &flow_control);
+            etcd_load.add(rate, &shape, parameters);
+            // A write wakes every API server, for its watch cache.
+            wake_ups += rate / servers + if shape.op.work() == WorkKind::Write { rate } else { 0.0 };
+            demand.cores_by_stream.push(cost.cores_with_fan_out);
+            costs.push(cost);
         }
-        let cores = demand.cores_by_stream.iter().sum::<f64>() / servers;
-        demand.cpu = cores / api.cores as f64;
-        demand.mean_cpu = demand.cpu;
-        demand.apparent_cores = cores + wake_ups * api.wake_up_cpu.as_secs_f64() * (1.0 - demand.cpu).max(0.0);
-        demand.busiest_shares = imbalance::busiest_shares(streams, |at| costs[at].cores, servers);
-        let (mut seats, mut list_bytes) = ([0.0; Level::COUNT], 0.0);
-        let seat_shares = imbalance::busiest_shares(streams, |at| costs[at].seats, servers);
-        for ((cost, share), seat_share) in costs.iter().zip(&demand.busiest_shares).zip(seat_shares) {
-            demand.cpu += cost.cores * (share - 1.0 / servers) / api.cores as f64;
-            seats[cost.level.index()] += cost.seats * seat_share;
+        demand.set_cpu(streams, &costs, wake_ups, parameters);
+        demand.seats = seat_utilizations(streams, &costs, servers, &flow_control);
+
+        let mut list_bytes = 0.0;
+        for (cost, share) in costs.iter().zip(&demand.busiest_shares) {
             // At least one response is in memory at some time.
             list_bytes += (cost.in_flight * share).max(1.0) * cost.response_bytes;
         }
         let simulated_bytes = (size.pods * bytes.pod + size.nodes * (bytes.node + bytes.lease)) as f64;
         demand.cache_bytes = simulated_bytes * api.cache_memory_factor + load.other_memory_bytes as f64 * size.growth;
         demand.memory = (api.base_memory_gib + (demand.cache_bytes + list_bytes) / BYTES_PER_GIB) / api.memory_gib;
-        demand.seats = Level::ALL.map(|level| match level {
-            Level::Exempt => 0.0,
-            _ => seats[level.index()] / flow_control.seats_within_reach(level, &seats),
-        });
-        let partitions = if etcd.backend == Backend::Journal { etcd.journal_partitions as f64 } else { 1.0 };
-        demand.etcd_throughput = (etcd_cores / (etcd.cores.max(2) - 1) as f64)
-            .max(writes * etcd.apply_cpu.as_secs_f64())
-            // The leader copies a batch, and then writes it.
-            .max(written_bytes * 1e-6 * (1.0 / etcd.write_mb_per_s + 1.0 / etcd.disk_throughput))
-            / partitions;
+
+        demand.etcd_throughput = etcd_load.utilization(parameters);
         // A revision stays for up to two compaction intervals.
-        let old_revisions = written_bytes * 2.0 * etcd.compaction_interval.as_secs_f64();
+        let old_revisions = etcd_load.written_bytes_per_second * 2.0 * etcd.compaction_interval.as_secs_f64();
         let grown = |bytes: Option<u64>| bytes.unwrap_or(0) as f64 * size.growth;
         let (live, file) = (load.observed.etcd_live_bytes, load.observed.etcd_bytes);
         demand.etcd_live_bytes = grown(live).max(bytes.other as f64 + simulated_bytes + old_revisions);
@@ -362,6 +338,119 @@ impl ControlPlaneDemand {
         demand.etcd_quota_bytes =
             BYTES_PER_GB * if etcd.backend == Backend::Journal { etcd.journal_quota_gb } else { etcd.quota_gb };
         demand
+    }
+
+    /// Derives the CPU utilizations and `busiest_shares` from `cores_by_stream`. `wake_ups` is per server and second.
+    fn set_cpu(&mut self, streams: &[RequestStream], costs: &[ServerCost], wake_ups: f64, parameters: &Parameters) {
+        let api = &parameters.api_server;
+        let servers = api.count as f64;
+        let cores = self.cores_by_stream.iter().sum::<f64>() / servers;
+        self.mean_cpu = cores / api.cores as f64;
+        self.apparent_cores = cores + wake_ups * api.wake_up_cpu.as_secs_f64() * (1.0 - self.mean_cpu).max(0.0);
+        self.busiest_shares = imbalance::busiest_shares(streams, |at| costs[at].cores, servers);
+        self.cpu = self.mean_cpu;
+        for (cost, share) in costs.iter().zip(&self.busiest_shares) {
+            self.cpu += cost.cores * (share - 1.0 / servers) / api.cores as f64;
+        }
+    }
+}
+
+/// Returns the seat utilization of each priority level on the busiest API server.
+fn seat_utilizations(
+    streams: &[RequestStream],
+    costs: &[ServerCost],
+    servers: f64,
+    flow_control: &FlowControl,
+) -> [f64; Level::COUNT] {
+    let mut seats = [0.0; Level::COUNT];
+    for (cost, share) in costs.iter().zip(imbalance::busiest_shares(streams, |at| costs[at].seats, servers)) {
+        seats[cost.level.index()] += cost.seats * share;
+    }
+    Level::ALL.map(|level| match level {
+        Level::Exempt => 0.0,
+        _ => seats[level.index()] / flow_control.seats_within_reach(level, &seats),
+    })
+}
+
+impl RequestShape {
+    fn of(RequestStream { call, requests }: &RequestStream, parameters: &Parameters) -> Self {
+        let op = ApiOp::Workload(call_of(*call, requests), User::ServiceAccount(0));
+        let objects = requests.objects.unwrap_or(1);
+        let object_bytes = requests.object_bytes.unwrap_or(op.object_bytes(parameters));
+        let response_mb = (objects * object_bytes) as f64 * 1e-6;
+        let is_listed_from_etcd = op.work() == WorkKind::List && !parameters.api_server.lists_from_cache;
+        RequestShape { op, objects, object_bytes, response_mb, is_listed_from_etcd }
+    }
+}
+
+impl ServerCost {
+    fn of(
+        stream: &RequestStream,
+        shape: &RequestShape,
+        model: &Model,
+        parameters: &Parameters,
+        flow_control: &FlowControl,
+    ) -> Self {
+        let RequestShape { op, objects, object_bytes, response_mb, is_listed_from_etcd } = *shape;
+        let (api, requests) = (&parameters.api_server, &stream.requests);
+        let rate = requests.per_second;
+        let level = requests.level.unwrap_or(Level::WorkloadLow);
+        let is_list = stream.call == WorkloadCall::List;
+        let decoding = if is_listed_from_etcd { response_mb / api.cache_mb_per_s } else { 0.0 };
+        let cpu = (op.mean_cpu_seconds(requests.speaks_protobuf(), (objects, object_bytes), api) + decoding)
+            * model.objects.api_load.cpu_factor.unwrap_or(1.0);
+        let max_seats = flow_control.max_seats_per_request(level);
+        let (width, fan_out_s) = if op.work() == WorkKind::Write {
+            let fan_out = op.caching_cpu(object_bytes, parameters) + api.watch_event_cpu * u64::from(requests.watchers);
+            (Width::of_write(requests.watchers.into(), max_seats, &parameters.flow_control), fan_out.as_secs_f64())
+        } else if is_list {
+            let minor = model.cluster.version.minor;
+            let by_bytes = parameters.flow_control.list_seats_by_bytes.holds(minor, LIST_SEATS_BY_BYTES_SINCE_MINOR);
+            let list = ListSize { objects, bytes: objects * object_bytes, streamed: true, by_bytes };
+            (Width::of_list(list, max_seats, &parameters.flow_control), 0.0)
+        } else {
+            (Width::ONE, 0.0)
+        };
+        // A real request also holds its seats while it waits for admission webhooks and for its client.
+        let held_s =
+            (cpu + etcd_seconds(op.work(), response_mb, parameters)).max(requests.measured_latency_s.unwrap_or(0.0));
+        ServerCost {
+            level,
+            cores: rate * cpu,
+            seats: rate * (width.held() as f64 * held_s + f64::from(width.last) * width.after.as_secs_f64()),
+            in_flight: rate * held_s,
+            response_bytes: if is_list { response_mb * 1e6 * api.list_memory_factor } else { 0.0 },
+            cores_with_fan_out: rate * (cpu + fan_out_s * api.count as f64),
+        }
+    }
+}
+
+impl EtcdLoad {
+    /// Adds `rate` requests per second.
+    fn add(&mut self, rate: f64, shape: &RequestShape, parameters: &Parameters) {
+        let (etcd, work) = (&parameters.etcd, shape.op.work());
+        if work == WorkKind::Write {
+            self.writes_per_second += rate;
+            self.written_bytes_per_second += rate * (shape.object_bytes + parameters.object_bytes.revision) as f64;
+            self.cores += rate * (etcd.proposal_cpu.as_secs_f64() + shape.response_mb / etcd.write_mb_per_s);
+        }
+        if work != WorkKind::Cached {
+            let read_mb =
+                if work == WorkKind::QuorumRead || shape.is_listed_from_etcd { shape.response_mb } else { 0.0 };
+            // The calls are spread over three members.
+            self.cores += rate * (etcd.request_cpu.as_secs_f64() + read_mb / etcd.read_mb_per_s) / 3.0;
+        }
+    }
+
+    /// Returns the utilization of the cores, the apply loop or the disk, whichever is highest.
+    fn utilization(&self, parameters: &Parameters) -> f64 {
+        let etcd = &parameters.etcd;
+        let cores = self.cores / (etcd.cores.max(2) - 1) as f64;
+        let apply_loop = self.writes_per_second * etcd.apply_cpu.as_secs_f64();
+        // The leader copies a batch, and then writes it.
+        let disk = self.written_bytes_per_second * 1e-6 * (1.0 / etcd.write_mb_per_s + 1.0 / etcd.disk_throughput);
+        let partitions = if etcd.backend == Backend::Journal { etcd.journal_partitions as f64 } else { 1.0 };
+        cores.max(apply_loop).max(disk) / partitions
     }
 }
 

@@ -40,7 +40,7 @@ pub(crate) struct FastPathState {
     last_change_at: Option<SimTime>,
     /// The times of upcoming changes to the control plane that may make requests fail.
     upcoming_disruptions: BTreeSet<SimTime>,
-    /// Requests of a priority level that it finds busy do not take the fast path.
+    /// The measured load. The requests of a busy priority level do not take the fast path.
     pub(super) load: LoadMeter,
     /// The leader, zones and connections of etcd at the time when the current latency samples were recorded.
     etcd_layout: EtcdLayout,
@@ -48,11 +48,10 @@ pub(crate) struct FastPathState {
     pub(super) servers: Vec<ServerFastPathState>,
     /// The fast path's state for each client outside the cluster.
     pub(super) clients: Vec<ClientFastPathState>,
-    /// The requests whose latency is being recorded for reuse, indexed by `RequestRef::slot`. Each entry holds
-    /// `RequestRef::generation`. For a DELETE, it also holds the etcd read that precedes the write.
-    sampled_requests: Vec<Option<(u32, Option<EtcdRead>)>>,
+    /// The requests whose latency is being recorded for reuse, indexed by `RequestRef::slot`.
+    sampled_requests: Vec<Option<SampledRequest>>,
     /// The latencies and costs that were chosen for each fast-path request, indexed by `RequestRef::slot`.
-    fast_path_request: Vec<Option<FastPathRequest>>,
+    fast_path_requests: Vec<Option<FastPathRequest>>,
     /// The number of fast-path writes that are not in etcd's raft log yet. The next fully simulated write appends them
     /// to the log.
     pub writes_not_in_raft_log: u64,
@@ -66,6 +65,14 @@ pub(crate) struct FastPathState {
     /// Whether any control plane component may currently renew or read its leader Lease without scheduling events. See
     /// [`ServerFastPathState::lease_batches`].
     pub(super) is_batching_lease_requests: bool,
+}
+
+/// A fully simulated request that becomes a sample when it finishes.
+#[derive(Clone, Copy, Debug)]
+struct SampledRequest {
+    /// The `RequestRef::generation`, which tells the request from later ones in the same slot.
+    generation: u32,
+    read_before_delete: Option<EtcdRead>,
 }
 
 /// The properties of the etcd cluster that determine its latency.
@@ -95,16 +102,18 @@ pub(crate) struct ServerFastPathState {
     /// [`BURST_WINDOW`] divided by the number of cores. A request is part of a burst if the bucket needs more than
     /// [`BURST_WINDOW`] to empty.
     burst_backlog_ends_at: SimTime,
-    /// The time of the latest request, and whether it was part of a burst.
-    last_burst_check: (SimTime, bool),
+    last_request_at: SimTime,
+    was_last_request_in_burst: bool,
 }
 
 /// The fast path's state for one client outside the cluster, such as an administrator or a CI system.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClientFastPathState {
-    /// The API endpoint addresses from the client's last DNS lookup, and the value of `FastPathState::check_count` at
-    /// that time. The list of API servers behind these addresses is recomputed when either value changes.
-    pub(super) last_dns_lookup: (Addresses, u64),
+    /// The API endpoint addresses from the client's last DNS lookup.
+    pub(super) addresses: Addresses,
+    /// The value of `FastPathState::check_count` at that lookup. `reachable_servers` is recomputed when this count or
+    /// the addresses change.
+    pub(super) check_count_at_lookup: u64,
     /// The API servers behind the resolved addresses. Empty if a connection attempt to any of the addresses could fail.
     pub(super) reachable_servers: Vec<ApiServerId>,
     pub(super) samples: RequestSamples,
@@ -150,7 +159,8 @@ impl FastPathState {
     /// Records an event that may have changed the control plane or the network paths to it.
     #[inline]
     pub fn record_possible_change(&mut self, now: SimTime) {
-        (self.last_change_at, self.next_check_at) = (Some(now), SimTime::ZERO);
+        self.last_change_at = Some(now);
+        self.next_check_at = SimTime::ZERO;
     }
 
     /// Whether [`FastPathState::record_possible_change`] has been called at or after `since`.
@@ -216,39 +226,45 @@ impl FastPathState {
 
     fn clear_samples(&mut self) {
         self.samples_taken = 0;
-        self.servers.iter_mut().for_each(|server| server.samples.clear());
-        self.clients.iter_mut().for_each(|client| client.samples.clear());
+        for server in &mut self.servers {
+            server.samples.clear();
+        }
+        for client in &mut self.clients {
+            client.samples.clear();
+        }
     }
 
     /// Marks a fully simulated request, so that its latency and cost are recorded for reuse when it finishes.
     pub(super) fn mark_for_sampling(&mut self, request: RequestRef) {
-        insert_at_slot(&mut self.sampled_requests, request.slot, (request.generation, None));
+        let sampled = SampledRequest { generation: request.generation, read_before_delete: None };
+        insert_at_slot(&mut self.sampled_requests, request.slot, sampled);
     }
 
     #[inline]
     pub(super) fn is_marked_for_sampling(&self, request: RequestRef) -> bool {
-        matches!(self.sampled_requests.get(request.slot as usize), Some(Some((generation, _))) if *generation == request.generation)
+        let entry = self.sampled_requests.get(request.slot as usize);
+        matches!(entry, Some(Some(sampled)) if sampled.generation == request.generation)
     }
 
     pub(super) fn set_read_before_delete(&mut self, slot: u32, read: EtcdRead) {
-        if let Some((_, first_read)) = &mut self.sampled_requests[slot as usize] {
-            *first_read = Some(read);
+        if let Some(sampled) = &mut self.sampled_requests[slot as usize] {
+            sampled.read_before_delete = Some(read);
         }
     }
 
     pub(super) fn read_before_delete(&self, slot: u32) -> Option<EtcdRead> {
-        self.sampled_requests[slot as usize].and_then(|(_, first_read)| first_read)
+        self.sampled_requests[slot as usize].and_then(|sampled| sampled.read_before_delete)
     }
 
     /// Stores the latencies and costs that the fast path has chosen for the request at index `slot` of the request
     /// table.
     #[inline]
     pub(super) fn set_fast_path_request(&mut self, slot: u32, request: FastPathRequest) {
-        insert_at_slot(&mut self.fast_path_request, slot, request);
+        insert_at_slot(&mut self.fast_path_requests, slot, request);
     }
 
     pub(super) fn fast_path_request(&self, slot: u32) -> FastPathRequest {
-        self.fast_path_request[slot as usize].expect("a request on the fast path has its sample")
+        self.fast_path_requests[slot as usize].expect("a request on the fast path has its sample")
     }
 
     /// Whether API server `id` is healthy, and a request of priority `level` would get a seat and a core at once.
@@ -359,11 +375,12 @@ impl ServerFastPathState {
     /// same result.
     #[inline]
     pub(super) fn detect_burst(&mut self, now: SimTime, cores: usize) -> bool {
-        if self.last_burst_check.0 != now {
-            self.last_burst_check = (now, self.burst_backlog_ends_at > now + BURST_WINDOW);
+        if self.last_request_at != now {
+            self.last_request_at = now;
+            self.was_last_request_in_burst = self.burst_backlog_ends_at > now + BURST_WINDOW;
         }
         self.burst_backlog_ends_at = self.burst_backlog_ends_at.max(now) + BURST_WINDOW / cores as u64;
-        self.last_burst_check.1
+        self.was_last_request_in_burst
     }
 }
 

@@ -101,14 +101,14 @@ impl RollingUpdate {
 #[derive(Clone, Debug)]
 pub struct Fleet {
     instances: Vec<Instance>,
-    roll: Option<RollingUpdate>,
+    update: Option<RollingUpdate>,
     /// The servers that have yet to complete the current rolling restart, in restart order.
     restart_queue: VecDeque<ApiServerId>,
     /// The number of rolling updates so far. Events carry this number, so that the events of an earlier update can be
     /// ignored. The number is also part of the key for an update's random draws.
-    rolls: u32,
+    update_count: u32,
     /// The size and version of the control plane after the last completed update.
-    kind: ApiServerSpec,
+    spec: ApiServerSpec,
     /// The desired number of API servers.
     desired_count: usize,
 }
@@ -117,7 +117,7 @@ impl Fleet {
     /// Creates `count` serving instances of the same size and version.
     pub fn new(count: usize, spec: ApiServerSpec) -> Self {
         let instances = vec![Instance { role: ServerInstanceState::Serving, kind: spec }; count];
-        Fleet { instances, roll: None, restart_queue: VecDeque::new(), rolls: 0, kind: spec, desired_count: count }
+        Fleet { instances, update: None, restart_queue: VecDeque::new(), update_count: 0, spec, desired_count: count }
     }
 
     /// Returns the instance of an API server.
@@ -164,7 +164,7 @@ impl Fleet {
 
     /// Returns the size and version of the control plane.
     pub fn spec(&self) -> ApiServerSpec {
-        self.kind
+        self.spec
     }
 
     /// Returns the desired number of API servers.
@@ -174,18 +174,18 @@ impl Fleet {
 
     /// Returns the rolling update in progress.
     pub fn roll(&self) -> Option<&RollingUpdate> {
-        self.roll.as_ref()
+        self.update.as_ref()
     }
 
     /// Returns the rolling update in progress, mutably.
     pub fn roll_mut(&mut self) -> Option<&mut RollingUpdate> {
-        self.roll.as_mut()
+        self.update.as_mut()
     }
 
     /// Returns the number of rolling updates that have started. This number is also the generation that the events of
     /// the latest update carry.
     pub fn rolls(&self) -> u32 {
-        self.rolls
+        self.update_count
     }
 
     /// Starts a rolling update that ends with `desired` API servers. Returns the update's generation, which is its
@@ -194,21 +194,21 @@ impl Fleet {
     /// # Panics
     /// Panics if an update is already in progress. EKS rejects concurrent updates.
     pub fn begin_roll(&mut self, update: RollingUpdate, desired: usize) -> u32 {
-        assert!(self.roll.is_none(), "one update at a time");
+        assert!(self.update.is_none(), "one update at a time");
         self.desired_count = desired;
-        self.roll = Some(update);
-        self.rolls += 1;
-        self.rolls
+        self.update = Some(update);
+        self.update_count += 1;
+        self.update_count
     }
 
     /// Ends the rolling update and returns it. Unless the update was rolled back, the control plane takes on the size
     /// and version of the new instances.
     pub fn end_roll(&mut self) -> Option<RollingUpdate> {
-        let update = self.roll.take()?;
+        let update = self.update.take()?;
         if update.returning {
             self.desired_count = update.old.len();
         } else {
-            self.kind = update.kind;
+            self.spec = update.kind;
         }
         Some(update)
     }
@@ -217,7 +217,7 @@ impl Fleet {
     /// update's lists of instances.
     pub fn replace(&mut self, old: ApiServerId, new: ApiServerId) {
         self.set_role(old, ServerInstanceState::Gone);
-        for list in self.roll.iter_mut().flat_map(|update| [&mut update.new, &mut update.old]) {
+        for list in self.update.iter_mut().flat_map(|update| [&mut update.new, &mut update.old]) {
             for server in list.iter_mut().filter(|server| **server == old) {
                 *server = new;
             }

@@ -20,11 +20,14 @@ use crate::ids::RequestRef;
 use crate::parameters::{FlowControlParameters, Parameters};
 use crate::record::Balance;
 use priority_level::{LevelConfig, PriorityLevel};
-use seat_demand::{SeatAllocationInput, allocate_seats};
+use seat_demand::{PeriodDemand, SeatAllocationInput, allocate_seats};
 pub use shuffle_sharding::{Hand, deal};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 pub use work_estimator::{ListSize, Width};
+
+/// The first minor version of Kubernetes that estimates the seats of a LIST from its bytes.
+pub(super) const LIST_SEATS_BY_BYTES_SINCE_MINOR: u32 = 34;
 
 /// A priority level's decision on an arriving request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,12 +104,13 @@ impl FlowControl {
 
     /// Sets the total number of seats.
     pub fn resize(&mut self, total: u64) {
-        (self.total_seats, self.last_allocation_inputs) = (total, None);
+        self.total_seats = total;
+        self.last_allocation_inputs = None;
         let shares: u64 = self.levels.iter().map(|level| level.config.nominal_concurrency_shares).sum();
         for level in &mut self.levels {
             level.nominal_seats = (total * level.config.nominal_concurrency_shares).div_ceil(shares.max(1));
         }
-        self.redistribute_seats(|_| (0, 0.0));
+        self.redistribute_seats(|_| PeriodDemand::default());
     }
 
     /// Returns the nominal seats of a level: its share of the total, rounded up.
@@ -137,11 +141,13 @@ impl FlowControl {
     /// Returns the seats that a level can have once it has borrowed all that the others lend. `demands` has the mean
     /// seat demand of each level.
     pub(super) fn seats_within_reach(&self, level: Level, demands: &[f64; Level::COUNT]) -> f64 {
-        let lent = |(index, other): (usize, &PriorityLevel)| match index == level.index() {
-            true => other.nominal_seats as f64,
-            false => (other.lendable_seats() as f64).min(other.nominal_seats as f64 - demands[index]).max(0.0),
+        let available = |(index, lender): (usize, &PriorityLevel)| {
+            if index == level.index() {
+                return lender.nominal_seats as f64;
+            }
+            (lender.lendable_seats() as f64).min(lender.nominal_seats as f64 - demands[index]).max(0.0)
         };
-        self.levels.iter().enumerate().map(lent).sum::<f64>().max(1.0)
+        self.levels.iter().enumerate().map(available).sum::<f64>().max(1.0)
     }
 
     /// Whether a level has no queued requests and at least `seats` free seats.
@@ -218,15 +224,16 @@ impl FlowControl {
         self.dispatched_requests.pop_front()
     }
 
-    /// Returns the time at which the caller must call [`FlowControl::on_borrowing_period_end`]. Returns `None` if no request is
-    /// queued, or if an earlier call has already asked for this timer.
+    /// Returns the time at which the caller must call [`FlowControl::on_borrowing_period_end`]. Returns `None` if no
+    /// request is queued, or if an earlier call has already asked for this timer.
     pub fn arm_borrowing_timer(&mut self) -> Option<SimTime> {
         let is_needed = !self.is_period_timer_set && self.levels.iter().any(|level| level.waiting_requests() > 0);
         self.is_period_timer_set |= is_needed;
         is_needed.then_some(self.period_ends_at)
     }
 
-    /// Redistributes the seats among the priority levels. Call it at the time that [`FlowControl::arm_borrowing_timer`] returned.
+    /// Redistributes the seats among the priority levels. Call it at the time that
+    /// [`FlowControl::arm_borrowing_timer`] returned.
     pub fn on_borrowing_period_end(&mut self, now: SimTime) {
         self.is_period_timer_set = false;
         self.apply_due_redistributions(now);
@@ -281,12 +288,12 @@ impl FlowControl {
         }
     }
 
-    /// Redistributes the seats among the levels. `demand` returns two values for a level: the peak seat demand in the
-    /// last period, and the smoothed seat demand.
-    fn redistribute_seats(&mut self, mut demand: impl FnMut(&mut PriorityLevel) -> (u64, f64)) {
+    /// Redistributes the seats among the levels, according to the `demand` of each. Mirrors upstream's
+    /// `updateBorrowingLocked`.
+    fn redistribute_seats(&mut self, mut demand: impl FnMut(&mut PriorityLevel) -> PeriodDemand) {
         let mut claims = [SeatAllocationInput { min: 0.0, max: 0.0, target: 0.0 }; Level::COUNT];
         for (level, claim) in self.levels.iter_mut().zip(&mut claims) {
-            let (high_water_mark, smoothed) = demand(level);
+            let PeriodDemand { high_water_mark, smoothed } = demand(level);
             let min =
                 (level.nominal_seats - level.lendable_seats()).max(level.nominal_seats.min(high_water_mark)) as f64;
             *claim = SeatAllocationInput {
@@ -299,9 +306,9 @@ impl FlowControl {
             return;
         }
         let total_nominal_seats = self.levels.iter().map(|level| level.nominal_seats).sum::<u64>();
-        if let Some(shares) = allocate_seats(total_nominal_seats as f64, &claims) {
-            for (level, share) in self.levels.iter_mut().zip(shares) {
-                level.seat_limit = share.round() as u64;
+        if let Some(allocation) = allocate_seats(total_nominal_seats as f64, &claims) {
+            for (level, seats) in self.levels.iter_mut().zip(allocation) {
+                level.seat_limit = seats.round() as u64;
             }
         }
     }

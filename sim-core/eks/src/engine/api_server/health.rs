@@ -79,12 +79,12 @@ impl ControlPlaneHealth<'_> {
             return HealthCheckResponse::NoResponse;
         }
         let checks_readyz = self.model.parameters.nlb.check_readyz;
-        match (process.listens(), checks_readyz && !process.is_ready()) {
-            (false, _) | (true, true) => HealthCheckResponse::Refused,
-            (true, false) if checks_readyz && !self.passes_readyz_etcd_check(now, server) => {
-                HealthCheckResponse::BlockedOnEtcd
-            }
-            _ => HealthCheckResponse::Passed,
+        if !process.listens() || (checks_readyz && !process.is_ready()) {
+            HealthCheckResponse::Refused
+        } else if checks_readyz && !self.passes_readyz_etcd_check(now, server) {
+            HealthCheckResponse::BlockedOnEtcd
+        } else {
+            HealthCheckResponse::Passed
         }
     }
 
@@ -114,14 +114,14 @@ impl ControlPlaneHealth<'_> {
         if self.etcd.uses_journal_backend() {
             return is_link_ready && self.etcd.raft.is_up(member);
         }
-        let running_members = self.running_etcd_member_count();
         let has_leader = matches!(self.etcd.raft.role(member), MemberRole::Leads | MemberRole::Follows(_));
-        is_link_ready && has_leader && 2 * running_members > self.etcd.raft.ids().count()
+        is_link_ready && has_leader && self.has_enough_etcd_members_up()
     }
 
-    /// Returns the number of etcd members that are up.
-    fn running_etcd_member_count(&self) -> usize {
-        self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).count()
+    /// Whether enough etcd members are up to commit: a majority with Raft, and any one with a journal.
+    fn has_enough_etcd_members_up(&self) -> bool {
+        let members_up = self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).count();
+        if self.etcd.uses_journal_backend() { members_up > 0 } else { 2 * members_up > self.etcd.raft.ids().count() }
     }
 
     /// Whether an in-flight request on the fast path would still succeed. Called if the control plane may have changed
@@ -148,9 +148,7 @@ impl ControlPlaneHealth<'_> {
             let process = &self.api.servers[server.index()];
             process.is_up() && !process.is_silent()
         };
-        let (members, members_up) = (self.etcd.raft.ids().count(), self.running_etcd_member_count());
-        self.api.server_ids().any(is_serving)
-            && if self.etcd.uses_journal_backend() { members_up > 0 } else { 2 * members_up > members }
+        self.api.server_ids().any(is_serving) && self.has_enough_etcd_members_up()
     }
 
     /// Returns whether an API server receives the writes that etcd commits. While etcd has no leader, nothing is
@@ -160,9 +158,7 @@ impl ControlPlaneHealth<'_> {
         if self.etcd.uses_journal_backend() {
             return !self.zones.partitioned_zones().contains(zone);
         }
-        let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
-            return true;
-        };
+        let (Some(leader), None) = (self.etcd.raft.leader(), self.etcd.raft.vacant_since()) else { return true };
         let follows_leader = |member: MemberId| match self.etcd.raft.role(member) {
             MemberRole::Leads => member == leader,
             MemberRole::Follows(followed) => followed == leader && self.etcd.raft.is_linked(member, leader),

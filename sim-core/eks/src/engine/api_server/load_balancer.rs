@@ -73,7 +73,8 @@ impl Nlb {
         for (index, zone) in (0..).zip(servers) {
             balancer.register(ApiServerId(index), *zone);
             for health in &mut balancer.targets[usize::from(index)].as_mut().expect("just registered").health_by_node {
-                (health.is_healthy, health.receives_traffic) = (true, true);
+                health.is_healthy = true;
+                health.receives_traffic = true;
             }
         }
         balancer
@@ -136,8 +137,8 @@ impl Nlb {
     /// Returns the zones of the NLB nodes that check a target.
     pub fn nodes_of(&self, server: ApiServerId) -> impl Iterator<Item = ZoneId> {
         let target = self.targets.get(server.index()).and_then(Option::as_ref).filter(|target| target.is_registered);
-        let target = target.map(|target| target.zone);
-        self.zones().filter(move |node| target.is_some_and(|zone| self.cross_zone || zone == *node))
+        let target_zone = target.map(|target| target.zone);
+        self.zones().filter(move |node| target_zone.is_some_and(|zone| self.cross_zone || zone == *node))
     }
 
     /// Picks the target to which a zone's NLB node sends a new connection.
@@ -193,8 +194,8 @@ impl Nlb {
     }
 
     /// Records the result of a health check. Returns `None` if the target's health status stays the same. Otherwise
-    /// returns whether the target is healthy, and the sequence number of the change for [`Nlb::apply_health_change`]. A new target
-    /// becomes healthy after a single successful check.
+    /// returns whether the target is healthy, and the sequence number of the change for [`Nlb::apply_health_change`]. A
+    /// new target becomes healthy after a single successful check.
     pub fn record_health_check(&mut self, node: ZoneId, server: ApiServerId, passed: bool) -> Option<(bool, u32)> {
         let (healthy_threshold, unhealthy_threshold) = (self.healthy_threshold, self.unhealthy_threshold);
         let health = self.target_health_mut(node, server)?;

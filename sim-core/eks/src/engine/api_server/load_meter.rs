@@ -54,7 +54,7 @@ impl LoadMeter {
 
     #[inline]
     pub fn is_level_busy(&self, server: ApiServerId, level: Level) -> bool {
-        self.servers.get(server.index()).is_some_and(|it| it.is_level_busy[level.index()])
+        self.servers.get(server.index()).is_some_and(|load| load.is_level_busy[level.index()])
     }
 
     /// Whether any priority level that has a limit is busy on any API server.

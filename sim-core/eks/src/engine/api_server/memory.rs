@@ -4,6 +4,8 @@ use crate::engine::cluster::ClusterState;
 use crate::model::Model;
 use crate::parameters::{ApiServerParameters, Parameters};
 
+pub(super) const BYTES_PER_GIB: f64 = 1_073_741_824.0;
+
 /// The memory of one API server, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
@@ -17,7 +19,7 @@ pub struct Memory {
 impl Memory {
     /// Creates the memory of an idle API server.
     pub fn new(parameters: &ApiServerParameters) -> Self {
-        let bytes = |gib: f64| (gib * 1_073_741_824.0) as u64;
+        let bytes = |gib: f64| (gib * BYTES_PER_GIB) as u64;
         let base = bytes(parameters.base_memory_gib);
         Memory { capacity_bytes: bytes(parameters.memory_gib), base_bytes: base, request_bytes: 0, peak_bytes: 0 }
     }

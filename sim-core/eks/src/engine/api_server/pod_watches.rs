@@ -117,7 +117,8 @@ impl PodWatch {
 pub(crate) struct PodWatches {
     by_worker: SortedMap<u32, PodWatch>,
     slow_reader_count: usize,
-    /// For each fan-out job on the cores, the number of pod changes when it was submitted. Jobs end in about this order.
+    /// For each fan-out job on the cores, the number of pod changes when it was submitted. Jobs end in about this
+    /// order.
     jobs: VecDeque<u64>,
     /// The number of pod changes that have been sent, while there are jobs.
     sent: u64,
@@ -157,6 +158,7 @@ impl PodWatches {
     pub fn dispatch(&mut self, now: SimTime, cache: &WatchCache, lagging: &mut Vec<(u32, LagReason)>) {
         let changes = cache.change_count(Pods);
         let sent = if self.jobs.is_empty() { changes } else { self.sent };
+        // No watch can overflow while its two channels have room for all unsent changes.
         if self.slow_reader_count == 0 && changes - sent <= 2 * CHANNEL_EVENTS_MIN {
             return;
         }
@@ -164,7 +166,9 @@ impl PodWatches {
             if let Some(reader) = &mut watch.reader {
                 reader.busy_until = reader.busy_until.max(now) + reader.time_per_event;
             }
-            if watch.reader.is_some_and(|it| watch.overflows(now, watch.count_passed_to(&it, now, cache), cache)) {
+            if let Some(reader) = &watch.reader
+                && watch.overflows(now, watch.count_passed_to(reader, now, cache), cache)
+            {
                 lagging.push((worker, LagReason::SlowClient));
             } else if watch.overflows(now, sent.max(watch.first_change) + watch.channel_size, cache) {
                 lagging.push((worker, LagReason::ServerBehind));

@@ -2,7 +2,7 @@
 //! Priority and Fairness.
 
 use crate::api_op::{ApiOp, Caller, InClusterCall, Level, Verb, WorkKind};
-use crate::engine::api_server::flow_control::{ListSize, Width};
+use crate::engine::api_server::flow_control::{LIST_SEATS_BY_BYTES_SINCE_MINOR, ListSize, Width};
 use crate::engine::api_server::requests::{Request, Requests};
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::state::Clients;
@@ -16,6 +16,13 @@ use sim_kernel::{RunKey, SimDuration, StreamId};
 
 const CPU_TIME_STREAM: StreamId = StreamId::new("request/cpu");
 const FLOW_HASH_STREAM: StreamId = StreamId::new("flow-control/flow");
+
+/// The first minor version of Kubernetes whose informers use WatchList.
+const WATCH_LIST_SINCE_MINOR: u32 = 35;
+/// The flow distinguisher of a request whose object is cluster-scoped, or belongs to no workload.
+const NO_NAMESPACE: u64 = u64::MAX;
+/// Takes the place of the flow schema in the hash of an open-loop client's flow.
+const OPEN_LOOP_SCHEMA: u64 = u64::MAX;
 
 /// A read-only view of the state that determines the cost of a request.
 pub(crate) struct RequestCosts<'a> {
@@ -61,10 +68,13 @@ impl<'a> RequestCosts<'a> {
     pub(super) fn flow_hash(&self, slot: u32) -> u64 {
         let Request { caller, aim: op, entity, ordinal, .. } = *self.requests.at(slot);
         if let Some(requests) = self.open_loop_requests(caller).filter(|requests| requests.level.is_some()) {
+            if requests.is_from_kubelets() {
+                // Every kubelet is a flow of its own, so each request gets a random one.
+                return self.key.draw(FLOW_HASH_STREAM, entity, ordinal).next_u64();
+            }
             let sender = if requests.sender.is_empty() { &requests.resource } else { &requests.sender };
-            let name = sender.bytes().fold(0_u64, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
-            let (first, second) = if requests.is_from_kubelets() { (entity, ordinal) } else { (u64::MAX, name) };
-            return self.key.draw(FLOW_HASH_STREAM, first, second).next_u64();
+            let name_hash = sender.bytes().fold(0_u64, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
+            return self.key.draw(FLOW_HASH_STREAM, OPEN_LOOP_SCHEMA, name_hash).next_u64();
         }
         let schema = op.flow_schema(caller);
         let distinguisher =
@@ -72,7 +82,7 @@ impl<'a> RequestCosts<'a> {
         self.key.draw(FLOW_HASH_STREAM, schema as u64, distinguisher).next_u64()
     }
 
-    /// Returns the index of the namespace that a controller's request acts on, or `u64::MAX` if it has none.
+    /// Returns the index of the namespace that a controller's request acts on, or [`NO_NAMESPACE`].
     #[inline]
     fn namespace_index_of(&self, op: ApiOp) -> u64 {
         let workload = match op {
@@ -93,9 +103,12 @@ impl<'a> RequestCosts<'a> {
             | ApiOp::ReportDeployment(workload)
             | ApiOp::CreateJobPod(workload)
             | ApiOp::ReportJob(workload) => workload,
-            _ => return u64::MAX, // The object is cluster-scoped, or belongs to no workload.
+            _ => return NO_NAMESPACE,
         };
-        self.api.namespace_index_by_workload.get(workload.index()).map_or(u64::MAX, |namespace| u64::from(*namespace))
+        self.api
+            .namespace_index_by_workload
+            .get(workload.index())
+            .map_or(NO_NAMESPACE, |namespace| u64::from(*namespace))
     }
 
     /// Returns the number of API Priority and Fairness seats that a request needs at the priority level `level`.
@@ -110,7 +123,8 @@ impl<'a> RequestCosts<'a> {
             WorkKind::Cached if op.verb_kind() != Verb::List => Width::ONE,
             WorkKind::List | WorkKind::Cached => {
                 let flow_control = &parameters.flow_control;
-                let by_bytes = flow_control.list_seats_by_bytes.holds(self.api.fleet.at(server).kind.minor, 34);
+                let minor = self.api.fleet.at(server).kind.minor;
+                let by_bytes = flow_control.list_seats_by_bytes.holds(minor, LIST_SEATS_BY_BYTES_SINCE_MINOR);
                 let objects = match op {
                     // a LIST examines all pods, regardless of its selector
                     ApiOp::Workload(InClusterCall::List, _) => {
@@ -134,7 +148,7 @@ impl<'a> RequestCosts<'a> {
         if let Some(count) = self.stated_object_count(caller) {
             return count;
         }
-        let services = self.model.deployments.len() as u64;
+        let workloads = self.model.deployments.len() as u64;
         let informer = &self.model.parameters.informer;
         match op {
             ApiOp::Workload(InClusterCall::List, _) => {
@@ -144,11 +158,11 @@ impl<'a> RequestCosts<'a> {
             ApiOp::Workload(InClusterCall::Watch, _) => 1,
             ApiOp::ListWatched(node) => {
                 let pods = self.cluster.nodes[node.index()].pods().len() as u64;
-                pods + 2 * services + informer.kubelet_objects // each workload has a Service and an EndpointSlice
+                pods + 2 * workloads + informer.kubelet_objects // each workload has a Service and an EndpointSlice
             }
             ApiOp::FillInformers(..) => {
                 // All pods and nodes, and three objects for each workload.
-                self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * services
+                self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * workloads
             }
             _ => self.cluster.pod_objects(),
         }
@@ -166,14 +180,15 @@ impl<'a> RequestCosts<'a> {
             ApiOp::FillInformers(..) => self.api.fleet.at(server).kind.minor,
             _ => return false,
         };
-        self.model.parameters.informer.streams.holds(client_minor_version, 35)
+        self.model.parameters.informer.streams.holds(client_minor_version, WATCH_LIST_SINCE_MINOR)
     }
 
     /// Draws the API server's CPU time for a request.
     #[inline]
     pub(super) fn draw_cpu_time(&self, slot: u32) -> SimDuration {
         let Request { aim: op, caller, server, .. } = *self.requests.at(slot);
-        let (objects, parameters) = (self.response_object_count(caller, op), &self.model.parameters);
+        let parameters = &self.model.parameters;
+        let objects = self.response_object_count(caller, op);
         let bytes = if self.etcd.is_runaway_client(caller) {
             self.requests.at(slot).body_bytes
         } else {
@@ -184,7 +199,7 @@ impl<'a> RequestCosts<'a> {
             return op.cpu_uncompressed(caller, (objects, bytes), parameters, draw);
         }
         let requests = self.open_loop_requests(caller);
-        // The caller only decides the encoding.
+        // `ApiOp::cpu` uses the caller only to choose the encoding, and a submitter speaks protobuf.
         let encoder = if requests.is_some_and(ApiRequests::speaks_protobuf) { Caller::Submitter(0) } else { caller };
         let mut cpu = op.cpu(encoder, (objects, bytes), parameters, draw);
         if let Some(bytes) = self.bytes_listed_from_etcd(slot) {

@@ -331,7 +331,8 @@ impl Requests {
     pub(crate) fn move_to_connection(&mut self, connections: &mut Connections, slot: u32, connection: u32) {
         self.detach_from_connection(connections, slot);
         let request = self.at_mut(slot);
-        (request.connection, request.next) = (connection, NONE);
+        request.connection = connection;
+        request.next = NONE;
         self.attach_to_connection(connections, slot, connection);
     }
 

@@ -35,10 +35,11 @@ impl ScalingState {
         } else {
             current_size
         };
-        (desired != current_size).then(|| {
-            *self = ScalingState::default();
-            desired
-        })
+        if desired == current_size {
+            return None;
+        }
+        *self = ScalingState::default();
+        Some(desired)
     }
 }
 

@@ -27,6 +27,9 @@ use std::collections::BTreeMap;
 
 const LAUNCH_ZONE_STREAM: StreamId = StreamId::new("server/zone");
 
+/// The first minor version of Kubernetes with `ResilientWatchCacheInitialization`.
+const RESILIENT_WATCH_CACHE_SINCE_MINOR: u32 = 31;
+
 /// The state of the control plane, except for etcd: the API servers, their load balancer, authentication, webhooks and
 /// leader election.
 #[derive(Clone)]
@@ -104,11 +107,11 @@ impl ApiLayer {
                 |role| self.fleet.servers_with_role(role).filter(|id| self.servers[id.index()].zone == *zone).count();
             count(ServerInstanceState::Serving) + count(ServerInstanceState::Launching)
         };
-        let healthy_zones = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
-        let Some(fewest) = healthy_zones().map(|zone| servers_in(&zone)).min() else {
+        let powered_zones = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
+        let Some(fewest) = powered_zones().map(|zone| servers_in(&zone)).min() else {
             return self.servers[server.index()].zone;
         };
-        let best: Vec<ZoneId> = healthy_zones().filter(|zone| servers_in(zone) == fewest).collect();
+        let best: Vec<ZoneId> = powered_zones().filter(|zone| servers_in(zone) == fewest).collect();
         best[key.draw(LAUNCH_ZONE_STREAM, u64::from(server.0), 0).below(best.len() as u64) as usize]
     }
 
@@ -122,8 +125,8 @@ impl ApiLayer {
             let same_zone =
                 predecessor.map(|server| self.servers[server.index()].zone).filter(|zone| zones.has_power(*zone));
             let servers_in = |zone: &ZoneId| chosen.iter().filter(|taken| *taken == zone).count();
-            let healthy_zones = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
-            let fewest = healthy_zones.min_by_key(|zone| (servers_in(zone), zone.0));
+            let powered_zones = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
+            let fewest = powered_zones.min_by_key(|zone| (servers_in(zone), zone.0));
             chosen.push(same_zone.or(fewest).unwrap_or(ZoneId(0)));
         }
         chosen
@@ -166,7 +169,9 @@ impl ApiLayer {
         let reads_watch_cache = matches!(op.verb_kind(), Verb::List | Verb::Watch) && !matches!(op, ApiOp::List(_));
         let cache = &self.servers[server.index()].watch_cache;
         let rejects_until_filled = model.parameters.watch_cache.refuses_until_filled;
-        reads_watch_cache && !cache.is_filled() && rejects_until_filled.holds(self.fleet.at(server).kind.minor, 31)
+        reads_watch_cache
+            && !cache.is_filled()
+            && rejects_until_filled.holds(self.fleet.at(server).kind.minor, RESILIENT_WATCH_CACHE_SINCE_MINOR)
     }
 }
 

@@ -79,19 +79,19 @@ impl WatchCache {
         history.count += 1;
     }
 
-    pub(crate) fn change_count(&self, resource: Resource) -> u64 {
+    pub(super) fn change_count(&self, resource: Resource) -> u64 {
         self.histories[resource as usize].count
     }
 
     /// Returns the number of changes after `since` that the history still has.
-    pub(crate) fn count_changes_after(&self, resource: Resource, since: SimTime) -> u64 {
+    pub(super) fn count_changes_after(&self, resource: Resource, since: SimTime) -> u64 {
         let changes = &self.histories[resource as usize].changes;
         (changes.len() - changes.partition_point(|change| *change <= since)) as u64
     }
 
     /// Returns the time of the change with this number, or `None` if it has not happened yet. A change that has left
     /// the history has the time zero, from which no watch can resume.
-    pub(crate) fn change_time(&self, resource: Resource, number: u64) -> Option<SimTime> {
+    pub(super) fn change_time(&self, resource: Resource, number: u64) -> Option<SimTime> {
         let history = &self.histories[resource as usize];
         match number.checked_sub(history.count - history.changes.len() as u64) {
             Some(index) => history.changes.get(index as usize).copied(),
@@ -99,8 +99,9 @@ impl WatchCache {
         }
     }
 
-    /// Returns the size of each channel of a new watch, which is meant to hold a second of changes.
-    pub(crate) fn channel_size(&self, resource: Resource) -> u64 {
+    /// Returns the size of each channel of a new watch, which is meant to hold a second of changes. Mirrors
+    /// upstream's `suggestedWatchChannelSize`.
+    pub(super) fn channel_size(&self, resource: Resource) -> u64 {
         let per_second = self.histories[resource as usize].capacity as f64 / self.target_history_duration.as_secs_f64();
         (per_second.ceil() as u64).clamp(CHANNEL_EVENTS_MIN, CHANNEL_EVENTS_MAX)
     }
@@ -114,6 +115,7 @@ impl WatchCache {
 }
 
 impl ChangeHistory {
+    /// Mirrors upstream's `resizeCacheLocked`.
     fn resize(&mut self, now: SimTime, min_capacity: usize, max_capacity: usize, target_age: SimDuration) {
         let is_recent =
             |at: usize| self.changes.get(at).is_none_or(|change| now.saturating_since(*change) < target_age);

@@ -95,7 +95,7 @@ impl Webhooks {
         self.rejected_releases.push((workload, webhook));
     }
 
-    /// Returns the arguments of each call of [`Self::reject_release`].
+    /// Returns the index of each workload whose release was rejected, with the index of the webhook.
     pub(crate) fn rejected_releases(&self) -> &[(usize, usize)] {
         &self.rejected_releases
     }
@@ -135,8 +135,8 @@ impl Webhooks {
 
     /// Picks the destination of a call. `fraction` is a random number in `0.0..1.0` that selects one of the endpoints.
     pub fn backend(&self, webhook: usize, fraction: f64) -> Backend {
-        let WebhookService { workload_index: deployment, endpoints: pods, .. } = &self.services[webhook];
-        match (deployment, pods.get((fraction * pods.len() as f64) as usize)) {
+        let WebhookService { workload_index, endpoints, .. } = &self.services[webhook];
+        match (workload_index, endpoints.get((fraction * endpoints.len() as f64) as usize)) {
             (None, _) => Backend::Outside,
             (Some(_), None) => Backend::Nobody,
             (Some(_), Some(pod)) => Backend::Pod(*pod),
@@ -219,9 +219,8 @@ impl NetworkView<'_> {
         pod: PodId,
     ) -> bool {
         let pod = &cluster.pods[pod.index()];
-        let pod_location = pod.node.map(|node| self.node_network(cluster).origin_of(node).site);
-        pod.endpoint_status().serving
-            && pod_location.is_some_and(|pod_location| self.can_reach_webhook(webhook, server, pod_location))
+        let site = pod.node.map(|node| self.node_network(cluster).origin_of(node).site);
+        pod.endpoint_status().serving && site.is_some_and(|site| self.can_reach_webhook(webhook, server, site))
     }
 }
 

@@ -90,6 +90,7 @@ impl Faults {
         now: SimTime,
         pod: PodId,
     ) -> Option<SimDuration> {
+        // The kubelet probes from the pod's own node, so neither a fault on that node nor a partition affects it.
         let affects_probe = |fault: &&ActiveFault| fault.nodes.is_empty() && fault.effect != Effect::Partition;
         let link = self.affecting_pod(cluster, pod).filter(affects_probe).fold(PodLink::default(), add_fault_to_link);
         let mut draw = key.draw(PROBE_PACKET_LOSS_STREAM, cluster.pods[pod.index()].entity(), now.as_nanos());

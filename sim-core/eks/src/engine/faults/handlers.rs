@@ -20,7 +20,6 @@ mod schedule;
 mod selection;
 mod snapshot_crash_loops;
 mod stop_conditions;
-
 mod timeline;
 
 use crate::cause::Cause;
@@ -31,8 +30,9 @@ use crate::engine::faults::state::ActiveFault;
 use crate::engine::network::zones::Impairment;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
-use crate::fault::{Effect, Fault, Prerequisite, Target};
+use crate::fault::{Effect, Fault, Target};
 use crate::ids::WorkloadId;
+use crate::spec::Spec;
 pub(crate) use aws::AwsCall;
 use sim_kernel::SimTime;
 
@@ -84,16 +84,7 @@ impl World {
         let prerequisite = planned.properties().prerequisite;
         if !self.has_prerequisite(prerequisite) {
             self.metrics.timeline.record_step_without_effect(now, step, &selection::describe_missing(prerequisite));
-            // A fault of what the cluster does not have is really harmless. Requests, though, may just not be stated.
-            if !matches!(
-                prerequisite,
-                Prerequisite::LoadBalancer
-                    | Prerequisite::Volumes
-                    | Prerequisite::CallsTo(_)
-                    | Prerequisite::Launches
-                    | Prerequisite::FargatePodStarts
-                    | Prerequisite::PodStarts
-            ) {
+            if selection::may_be_unstated(prerequisite) {
                 self.metrics.on_fault_without_traffic();
             }
         }
@@ -145,10 +136,9 @@ impl World {
             }
 
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop | Restart | Terminate { .. }) => {
-                fault
-                    .control_plane_processes
-                    .iter()
-                    .for_each(|process| self.apply_control_plane_fault(now, *process, fault, calendar));
+                for &process in &fault.control_plane_processes {
+                    self.apply_control_plane_fault(now, process, fault, calendar);
+                }
             }
             (Target::EtcdMembers(_), Partition) => self.update_etcd_connectivity(now, cause, calendar),
             (Target::EtcdMembers(_), &Defragment { per_member }) => {
@@ -156,7 +146,9 @@ impl World {
                 self.etcd_storage().defragment(now, fault.etcd_members().collect(), reason, cause, calendar);
             }
             (Target::EtcdMembers(_), _) => {
-                fault.etcd_members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
+                for member in fault.etcd_members() {
+                    self.etcd.apply_disk_faults(&self.model, &self.faults, member);
+                }
             }
             (Target::EtcdDatabase, _) => self.start_runaway_client(now, step, cause, calendar),
             (Target::Sts, _) => self.api.sts.sync_with_faults(&self.faults),
@@ -231,11 +223,13 @@ impl World {
                 }
             }
             (Target::EtcdMembers(_), Partition) => {
-                let other = self.faults.etcd_partitions().last().map(|other| other.cause);
-                self.update_etcd_connectivity(now, other.unwrap_or(cause), calendar);
+                let remaining_cause = self.faults.etcd_partitions().last().map(|partition| partition.cause);
+                self.update_etcd_connectivity(now, remaining_cause.unwrap_or(cause), calendar);
             }
             (Target::EtcdMembers(_), _) => {
-                fault.etcd_members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
+                for member in fault.etcd_members() {
+                    self.etcd.apply_disk_faults(&self.model, &self.faults, member);
+                }
             }
             (Target::EtcdDatabase, _) => self.etcd.stop_runaway_client(step),
             (Target::Sts, _) => self.api.sts.sync_with_faults(&self.faults),
@@ -282,7 +276,7 @@ impl World {
     ) {
         match (process, &fault.effect) {
             (ControlPlaneProcess::EtcdMember(member), _) => {
-                let step = crate::spec::Spec::of(&self.model).steps().nth(fault.step_index as usize);
+                let step = Spec::of(&self.model).steps().nth(fault.step_index as usize);
                 let failure = step.map(|step| step.etcd_failure()).unwrap_or_default();
                 self.crash_etcd_member(now, member, failure, fault.cause, calendar)
             }
@@ -306,7 +300,9 @@ impl World {
             self.on_node_partition_changed(now, fault, calendar);
         }
         if matches!(fault.effect, Effect::FillDisk(_)) {
-            fault.nodes.keys().for_each(|node| self.schedule_disk_pressure_check(now, *node, calendar));
+            for &node in fault.nodes.keys() {
+                self.schedule_disk_pressure_check(now, node, calendar);
+            }
         }
         let pods = fault.affected_pods(&self.cluster);
         for &pod in &pods {

@@ -41,8 +41,8 @@ impl FaultMessages<'_> {
             }
             (Target::Zone(_), Partition | PartitionFromZones) => (EventKind::ZoneCutOff, step.summary.clone()),
             (&Target::Zone(zone), ImpairZoneBoundary { latency, loss }) => {
-                let (name, latency) =
-                    (self.model.zone_name(zone), show_duration(SimDuration::from_secs_f64(latency.median())));
+                let name = self.model.zone_name(zone);
+                let latency = show_duration(SimDuration::from_secs_f64(latency.median()));
                 let text = format!(
                     "the network in zone {name} is degraded: {latency} of added one-way latency, {:.1} % packet loss",
                     loss * 100.0

@@ -47,6 +47,7 @@ pub(crate) struct TargetSelector<'a> {
 }
 
 impl TargetSelector<'_> {
+    /// Selects `count` candidates at random or, without a count, `fraction` of them. Running ones are taken first.
     pub(super) fn draw_targets<Id>(
         &self,
         fault: &ActiveFault,
@@ -73,16 +74,17 @@ impl TargetSelector<'_> {
         };
         let rank = |entity| self.key.draw(stream, entity, u64::from(fault.step_index)).next_u64();
         candidates.sort_by_cached_key(|candidate| (candidate.state, rank(candidate.rank_seed)));
-        candidates.truncate(target_count.max(usize::from(fraction > 0.0)));
+        let min_count = if fraction > 0.0 { 1 } else { 0 };
+        candidates.truncate(target_count.max(min_count));
         candidates.into_iter().map(|candidate| candidate.id).collect()
     }
 
     pub(super) fn candidate_nodes(&self, fault: &ActiveFault, choice: NodeChoice) -> Vec<Candidate<NodeId>> {
-        let matching = match Spec::of(self.model).workload_of_node_stop(fault.step_index as usize) {
+        let nodes = match Spec::of(self.model).workload_of_node_stop(fault.step_index as usize) {
             Some(workload) => Vec::from_iter(self.busiest_node_of(workload, choice)),
             None => (0..self.cluster.node_count()).map(NodeId).collect(),
         };
-        let matching = matching.into_iter().filter(|node| self.matches_zone_and_group(*node, choice));
+        let matching = nodes.into_iter().filter(|node| self.matches_zone_and_group(*node, choice));
         let candidate = |id: NodeId| {
             Some(Candidate { id, rank_seed: u64::from(id.0), state: self.candidate_node_state(id, fault)? })
         };
@@ -174,6 +176,8 @@ impl TargetSelector<'_> {
 /// comes first.
 pub fn node_with_most_pods<Node: Copy + Ord>(nodes: &[Node]) -> Option<Node> {
     let mut counts = std::collections::BTreeMap::new();
-    nodes.iter().for_each(|node| *counts.entry(*node).or_insert(0) += 1);
+    for node in nodes {
+        *counts.entry(*node).or_insert(0) += 1;
+    }
     nodes.iter().rev().max_by_key(|node| counts[*node]).copied()
 }

@@ -25,9 +25,8 @@ pub(crate) struct Faults {
     /// The active faults, ordered by start time.
     active: Vec<ActiveFault>,
 
-    /// The start time of the first fault.
-    pub(super) first_fault_at: Option<SimTime>,
-    pub(super) scale_order: ScaleOrder,
+    has_any_fault_begun: bool,
+    scale_order: ScaleOrder,
     /// The first timeline event that the most recent fault, change or traffic surge recorded.
     pub latest_cause: Cause,
     /// The latest major timeline event of each zone. Later failures in the zone refer to it as their cause.
@@ -35,7 +34,7 @@ pub(crate) struct Faults {
     /// The alarm of each stop condition.
     pub(super) stop_condition_alarms: Vec<StopConditionAlarm>,
     /// Whether a stop condition has cancelled the faults.
-    pub(super) is_cancelled: bool,
+    is_cancelled: bool,
 
     // The fields below keep their state after the fault or change that set them has ended.
     /// The API servers whose instances were terminated.
@@ -44,8 +43,8 @@ pub(crate) struct Faults {
     pub(super) failed_bootstraps: BTreeSet<NodeId>,
     /// The time at which a bootstrap stops waiting for the EC2 API, by node and by the generation of its instance.
     pub(super) bootstrap_deadlines: BTreeMap<(NodeId, u32), SimTime>,
-    /// The changes of workload priorities, in time order. Each change applies only to the pods that are created after
-    /// it.
+    /// The time, workload and new value of each change of a priority, in time order. Each change applies only to the
+    /// pods that are created after it.
     pub priority_changes: Vec<(SimTime, WorkloadId, i32)>,
 }
 
@@ -73,19 +72,17 @@ pub(crate) struct ActiveFault {
 impl ActiveFault {
     /// Creates a fault with no targets selected yet.
     pub(super) fn new(step: u32, fault: &Fault, started_at: SimTime, ends_at: Option<SimTime>) -> Self {
-        let (target, effect) = (fault.target.clone(), fault.effect.clone());
-        let (nodes, pods, volumes, control_plane_processes) = Default::default();
         ActiveFault {
             step_index: step,
-            target,
-            effect,
+            target: fault.target.clone(),
+            effect: fault.effect.clone(),
             started_at,
             ends_at,
             cause: None,
-            nodes,
-            pods,
-            volumes,
-            control_plane_processes,
+            nodes: BTreeMap::new(),
+            pods: BTreeMap::new(),
+            volumes: BTreeSet::new(),
+            control_plane_processes: Vec::new(),
         }
     }
 
@@ -140,7 +137,7 @@ impl Faults {
             plan_steps: Arc::new(steps),
             step_order: order.into(),
             active: Vec::new(),
-            first_fault_at: None,
+            has_any_fault_begun: false,
             scale_order: ScaleOrder::default(),
             latest_cause: None,
             latest_cause_by_zone: vec![None; model.cluster.zones.len()],
@@ -163,9 +160,28 @@ impl Faults {
         &self.plan_steps[index as usize]
     }
 
-    /// Returns the index in `plan_steps` of the fault or change that is at `position` in the order of start times.
-    pub(super) fn step_index_at(&self, position: u32) -> Option<u32> {
-        self.step_order.get(position as usize).copied()
+    /// Returns the indices of the planned faults and changes, in the order of their start times.
+    pub(super) fn step_indices_by_start(&self) -> &[u32] {
+        &self.step_order
+    }
+
+    /// Queues a step that is due, and returns whether it must wait for an earlier one.
+    pub(super) fn enqueue_step(&mut self, index: u32) -> bool {
+        self.scale_order.enqueue(index, &self.plan_steps[index as usize])
+    }
+
+    /// Records that a queued step is about to be applied.
+    pub(super) fn on_step_accepted(&mut self, index: u32) {
+        self.scale_order.on_applied(index);
+        self.has_any_fault_begun |= self.step(index).is_fault;
+    }
+
+    pub(super) fn has_any_fault_begun(&self) -> bool {
+        self.has_any_fault_begun
+    }
+
+    pub(super) fn is_cancelled(&self) -> bool {
+        self.is_cancelled
     }
 
     /// Adds a fault or change that is not in the plan, and returns its index in `plan_steps`.

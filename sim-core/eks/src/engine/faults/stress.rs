@@ -12,6 +12,13 @@ use crate::ids::{NodeId, PodId};
 use crate::quantity::Resources;
 use sim_kernel::SimTime;
 
+/// The fractions of a node's CPU and memory that stress processes demand. They may exceed 1.
+#[derive(Default)]
+struct NodeStress {
+    cpu: f64,
+    memory: f64,
+}
+
 impl Faults {
     /// Returns the CPU and memory that stress processes demand in a pod's current container. Only the faults that began
     /// at or before `at` count.
@@ -31,18 +38,17 @@ impl Faults {
 
     /// Returns the fraction of a node's CPU that is demanded by stress processes outside the pods.
     pub(crate) fn node_cpu_stress_fraction(&self, node: NodeId) -> f64 {
-        self.node_stress_fractions(node).0.min(1.0)
+        self.node_stress(node).cpu.min(1.0)
     }
 
     /// Returns how many MiB of an EC2 node's allocatable memory the stress processes outside the pods use.
     pub(crate) fn node_memory_stress_mib(&self, node: NodeId, allocatable_mib: u64) -> u64 {
-        ((self.node_stress_fractions(node).1 * allocatable_mib as f64) as u64).min(allocatable_mib)
+        ((self.node_stress(node).memory * allocatable_mib as f64) as u64).min(allocatable_mib)
     }
 
-    /// Returns the fractions of a node's CPU and memory that its stress faults demand.
-    fn node_stress_fractions(&self, node: NodeId) -> (f64, f64) {
-        self.affecting_node(node).fold((0.0, 0.0), |sum, fault| match fault.effect {
-            Effect::StressNode { cpu, memory } => (sum.0 + cpu, sum.1 + memory),
+    fn node_stress(&self, node: NodeId) -> NodeStress {
+        self.affecting_node(node).fold(NodeStress::default(), |sum, fault| match fault.effect {
+            Effect::StressNode { cpu, memory } => NodeStress { cpu: sum.cpu + cpu, memory: sum.memory + memory },
             _ => sum,
         })
     }

@@ -33,12 +33,12 @@ impl ApiLayer {
     ) -> SimDuration {
         let parameters = &parameters.leader_election;
         let mut draw = key.draw(INITIAL_OFFSET_STREAM, candidate_draw_id(component, server), 0);
-        let phase = draw.uniform();
+        let fraction_left = draw.uniform();
         let max_factor = 1.0 + parameters.jitter;
-        let delay = parameters.retry_period.scaled((1.0 + draw.uniform() * (max_factor * max_factor - 1.0)).sqrt());
-        let next = delay.scaled(phase);
-        self.leases[component.index()].initialize_standby(server, next, delay, since_renewal);
-        next
+        let interval = parameters.retry_period.scaled((1.0 + draw.uniform() * (max_factor * max_factor - 1.0)).sqrt());
+        let until_poll = interval.scaled(fraction_left);
+        self.leases[component.index()].initialize_standby(server, until_poll, interval, since_renewal);
+        until_poll
     }
 
     /// Returns how long a candidate waits before its next lease request, once the response to its request number
@@ -82,9 +82,9 @@ impl ApiLayer {
         self.leader(component).map_or(self.fleet.spec(), |(server, _)| self.fleet.at(server).kind)
     }
 
-    /// Returns whether a component's current leader has the given `generation`. Each new leader has a new generation.
-    pub(crate) fn is_current_leader(&self, component: Component, generation: u32) -> bool {
-        self.leader(component).is_some_and(|(_, current)| current == generation)
+    /// Returns whether a component's active leader is the one of `term`, as [`ApiLayer::leader`] returned it.
+    pub(crate) fn is_current_leader(&self, component: Component, term: u32) -> bool {
+        self.leader(component).is_some_and(|(_, current)| current == term)
     }
 }
 

@@ -38,9 +38,11 @@ impl World {
         step: CandidateStep,
         calendar: &mut Calendar,
     ) {
-        let is_current = self.api.leases[component.index()].is_current(server, generation);
-        if !is_current || step == CandidateStep::Tries && !self.apply_lease_batch_on_timer(now, component, server) {
+        if !self.api.leases[component.index()].is_current(server, generation) {
             return;
+        }
+        if step == CandidateStep::Tries && !self.apply_lease_batch_on_timer(now, component, server) {
+            return; // the timer was canceled together with its batch
         }
         let lease = &mut self.api.leases[component.index()];
         if step == CandidateStep::Tries {
@@ -63,8 +65,7 @@ impl World {
             }
             (CandidateStep::Restarted, CandidateState::Down) => {
                 lease.start(server, now);
-                let generation = lease.generation(server);
-                calendar.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Tries));
+                self.api.schedule_lease_attempt_at(now, component, server, calendar);
             }
             (CandidateStep::Synced, CandidateState::Holder { .. }) => {
                 self.api.component_clients[component.index()][server.index()].startup.generation_past_startup_delay =
@@ -105,20 +106,11 @@ impl World {
             return;
         }
         let generation = lease.generation(server);
-        let ordinal = u64::from(generation);
         self.api.component_clients[component.index()][server.index()].startup = LeaderStartup::default();
-        self.send_api_request(
-            now,
-            Caller::Component(component, server),
-            ApiOp::FillInformers(component, server),
-            None,
-            calendar,
-        );
-        let startup_delay = self.model.parameters.leader_election.informer_sync.duration(&mut self.key.draw(
-            INFORMER_SYNC_STREAM,
-            candidate_draw_id(component, server),
-            ordinal,
-        ));
+        let caller = Caller::Component(component, server);
+        self.send_api_request(now, caller, ApiOp::FillInformers(component, server), None, calendar);
+        let mut draw = self.key.draw(INFORMER_SYNC_STREAM, candidate_draw_id(component, server), u64::from(generation));
+        let startup_delay = self.model.parameters.leader_election.informer_sync.duration(&mut draw);
         calendar.schedule(now + startup_delay, Event::Candidate(component, server, generation, CandidateStep::Synced));
         self.api.schedule_next_lease_attempt(&self.model, self.key, now, component, server, calendar);
     }
@@ -134,14 +126,14 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let generation = self.api.leases[component.index()].generation(server);
-        let start = &mut self.api.component_clients[component.index()][server.index()].startup;
+        let startup = &mut self.api.component_clients[component.index()][server.index()].startup;
         if outcome == Outcome::Succeeded {
-            start.generation_with_synced_caches = Some(generation);
+            startup.generation_with_synced_caches = Some(generation);
             return self.activate_leader_if_ready(now, component, server, calendar);
         }
-        let ordinal = u64::from(generation) << 32 | start.backoff.failures();
+        let ordinal = u64::from(generation) << 32 | startup.backoff.failures();
         let fraction = self.key.draw(LIST_BACKOFF_STREAM, candidate_draw_id(component, server), ordinal).uniform();
-        let delay = start.backoff.record_failure(now, fraction, &self.model.parameters.informer);
+        let delay = startup.backoff.record_failure(now, fraction, &self.model.parameters.informer);
         calendar.schedule(now + delay, Event::Candidate(component, server, generation, CandidateStep::Lists));
     }
 
@@ -154,33 +146,24 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let generation = Some(self.api.leases[component.index()].generation(server));
-        let start = self.api.component_clients[component.index()][server.index()].startup;
-        if start.generation_with_synced_caches == generation && start.generation_past_startup_delay == generation {
+        let startup = self.api.component_clients[component.index()][server.index()].startup;
+        if startup.generation_with_synced_caches == generation && startup.generation_past_startup_delay == generation {
             self.activate_leader(now, component, server, calendar);
         }
     }
 
     fn activate_leader(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &mut self.api.leases[component.index()];
-        let vacant = lease.vacant_since();
+        let (since, cause) = lease.vacant_since().unwrap_or((now, None));
         lease.end_vacancy(now);
-        let (since, cause) = vacant.unwrap_or((now, None));
         let elapsed = now.saturating_since(since);
         let zone = self.model.zone_name(self.api.servers[server.index()].zone);
-        self.metrics.timeline.record(
-            now,
-            Weight::Turn,
-            cause,
-            EventKind::LeadershipActs,
-            component.index() as u64,
-            || {
-                format!(
-                    "{} in {zone} becomes the leader after {} and restarts its timers",
-                    component.name(),
-                    format_elapsed(elapsed)
-                )
-            },
-        );
+        let text = || {
+            let (name, elapsed) = (component.name(), format_elapsed(elapsed));
+            format!("{name} in {zone} becomes the leader after {elapsed} and restarts its timers")
+        };
+        let subject = component.index() as u64;
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::LeadershipActs, subject, text);
         self.on_started_leading(now, component, calendar);
     }
 
@@ -194,7 +177,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let succeeded = outcome == Outcome::Succeeded;
-        if let (ApiOp::ReadLeadership(component, _) | ApiOp::AcquireLeadership(component, _), false) = (op, succeeded) {
+        if !succeeded && let ApiOp::ReadLeadership(component, _) | ApiOp::AcquireLeadership(component, _) = op {
             self.api.leases[component.index()].on_standby_failed(cause);
         }
         match op {
@@ -207,13 +190,8 @@ impl World {
             }
             ApiOp::ReadLeadership(component, server) => {
                 if succeeded && self.api.leases[component.index()].observe_record(server, now) {
-                    self.send_api_request(
-                        now,
-                        Caller::Component(component, server),
-                        ApiOp::AcquireLeadership(component, server),
-                        cause,
-                        calendar,
-                    );
+                    let caller = Caller::Component(component, server);
+                    self.send_api_request(now, caller, ApiOp::AcquireLeadership(component, server), cause, calendar);
                 } else {
                     self.api.schedule_next_lease_attempt(&self.model, self.key, now, component, server, calendar);
                 }
@@ -250,6 +228,7 @@ impl World {
         self.api.schedule_lease_attempt_at(next.max(now), component, server, calendar);
     }
 
+    /// Exits the holder's process ("leaderelection lost") and schedules its restart as a standby.
     fn step_down_as_leader(
         &mut self,
         now: SimTime,
@@ -263,22 +242,15 @@ impl World {
         }
         let cause = self.api.lease_failure_causes[component.index()];
         let zone = self.model.zone_name(self.api.servers[server.index()].zone);
-        let recorded = self.metrics.timeline.record(
-            now,
-            Weight::Turn,
-            cause,
-            EventKind::LeadershipGivesUp,
-            component.index() as u64,
-            || format!("{} in {zone} fails to renew its leader lease and restarts", component.name()),
-        );
+        let text = || format!("{} in {zone} fails to renew its leader lease and restarts", component.name());
+        let subject = component.index() as u64;
+        let recorded =
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::LeadershipGivesUp, subject, text);
         self.stop_election_candidate(now, component, server, recorded.or(cause));
         let generation = self.api.leases[component.index()].generation(server);
-        let time = self.model.parameters.leader_election.restart_time.duration(&mut self.key.draw(
-            RESTART_TIME_STREAM,
-            candidate_draw_id(component, server),
-            u64::from(generation),
-        ));
-        calendar.schedule(now + time, Event::Candidate(component, server, generation, CandidateStep::Restarted));
+        let mut draw = self.key.draw(RESTART_TIME_STREAM, candidate_draw_id(component, server), u64::from(generation));
+        let delay = self.model.parameters.leader_election.restart_time.duration(&mut draw);
+        calendar.schedule(now + delay, Event::Candidate(component, server, generation, CandidateStep::Restarted));
     }
 
     /// Stops a candidate and abandons its API requests. If the candidate was the active leader, the component does no
@@ -334,8 +306,8 @@ impl ApiLayer {
     ) {
         let lease = &self.leases[component.index()];
         if lease.state(server) != CandidateState::Down {
-            let delay =
-                self.next_lease_attempt_delay(&model.parameters, key, component, server, lease.last_try(server).0);
+            let (attempts, _) = lease.last_try(server);
+            let delay = self.next_lease_attempt_delay(&model.parameters, key, component, server, attempts);
             self.schedule_lease_attempt_at(now + delay, component, server, calendar);
         }
     }

@@ -14,6 +14,7 @@ use sim_kernel::{SimDuration, SimTime};
 /// The leader election Lease of one component, and the candidates for it. Each API server instance runs one candidate.
 #[derive(Clone, Debug)]
 pub struct LeaderLease {
+    /// Increases with every write of the Lease, like its `resourceVersion`.
     version: u64,
     holder: Option<ApiServerId>,
     is_holder_active: bool,
@@ -23,7 +24,7 @@ pub struct LeaderLease {
     transitions: u32,
     vacant_since: Option<(SimTime, Cause)>,
     /// The causes for which requests for the vacant lease have failed, each with the number of those requests.
-    blockers: SortedMap<TimelineEventId, u32>,
+    vacancy_failure_counts: SortedMap<TimelineEventId, u32>,
     /// The vacancies that have ended.
     vacancies: Vec<LeaderlessPeriod>,
     candidates: Vec<Candidate>,
@@ -78,7 +79,7 @@ impl LeaderLease {
             is_released: false,
             transitions: 0,
             vacant_since: None,
-            blockers: SortedMap::new(),
+            vacancy_failure_counts: SortedMap::new(),
             vacancies: Vec::new(),
             candidates: (0..servers).map(candidate).collect(),
             lease_duration: parameters.lease_duration,
@@ -123,7 +124,8 @@ impl LeaderLease {
 
     /// Returns the active leader and its term (the number of leader transitions), or `None` if no leader is active.
     pub fn active_leader(&self) -> Option<(ApiServerId, u32)> {
-        self.holder.filter(|_| self.is_holder_active).map(|holder| (holder, self.transitions))
+        let holder = self.holder?;
+        self.is_holder_active.then_some((holder, self.transitions))
     }
 
     /// Returns the time at which the last leader stopped, and the cause of that stop. Returns `None` if a leader is
@@ -133,27 +135,30 @@ impl LeaderLease {
     }
 
     /// Notes why a standby's request failed, which prolongs a vacancy.
-    pub(crate) fn on_standby_failed(&mut self, cause: Cause) {
-        if let Some(cause) = cause.filter(|_| self.vacant_since.is_some()) {
-            *self.blockers.entry(cause).or_default() += 1;
+    pub(super) fn on_standby_failed(&mut self, cause: Cause) {
+        if let Some(cause) = cause
+            && self.vacant_since.is_some()
+        {
+            *self.vacancy_failure_counts.entry(cause).or_default() += 1;
         }
     }
 
     /// Returns the periods without an active leader, up to `now`.
     pub(crate) fn vacancies(&self, now: SimTime) -> Vec<LeaderlessPeriod> {
-        self.vacancies.iter().copied().chain(self.vacancy(now)).collect()
+        self.vacancies.iter().copied().chain(self.ongoing_vacancy(now)).collect()
     }
 
-    fn vacancy(&self, now: SimTime) -> Option<LeaderlessPeriod> {
+    fn ongoing_vacancy(&self, now: SimTime) -> Option<LeaderlessPeriod> {
         let (from, cause) = self.vacant_since?;
-        let blocker = self.blockers.iter().max_by_key(|(_, count)| **count).map(|(event, _)| *event);
-        Some(LeaderlessPeriod { from, until: now, event: blocker.or(cause).map(TimelineEventId::index) })
+        let most_frequent_failure =
+            self.vacancy_failure_counts.iter().max_by_key(|(_, count)| **count).map(|(event, _)| *event);
+        Some(LeaderlessPeriod { from, until: now, event: most_frequent_failure.or(cause).map(TimelineEventId::index) })
     }
 
     /// Records the end of the vacancy, and makes the holder the active leader.
-    pub(crate) fn end_vacancy(&mut self, now: SimTime) {
-        self.vacancies.extend(self.vacancy(now));
-        self.blockers = SortedMap::new();
+    pub(super) fn end_vacancy(&mut self, now: SimTime) {
+        self.vacancies.extend(self.ongoing_vacancy(now));
+        self.vacancy_failure_counts = SortedMap::new();
         self.start_leading();
     }
 
@@ -193,13 +198,14 @@ impl LeaderLease {
     }
 
     /// Records that a standby has read the lease. Returns whether the standby may acquire the lease, which requires
-    /// that the lease has expired or was released.
+    /// that the lease has expired or was released. Mirrors the first half of client-go's `tryAcquireOrRenew`.
     pub fn observe_record(&mut self, server: ApiServerId, now: SimTime) -> bool {
         let (version, duration) = (self.version, self.lease_duration);
         let candidate = &mut self.candidates[server.index()];
         let CandidateState::Standby { seen, free } = &mut candidate.state else { return false };
         if *seen != version {
-            (*seen, *free) = (version, now + duration);
+            *seen = version;
+            *free = now + duration;
         }
         now >= *free || self.is_released
     }
@@ -235,7 +241,8 @@ impl LeaderLease {
         self.version += 1;
         self.transitions += 1;
         self.holder = Some(server);
-        (self.is_holder_active, self.is_released) = (false, false);
+        self.is_holder_active = false;
+        self.is_released = false;
         true
     }
 

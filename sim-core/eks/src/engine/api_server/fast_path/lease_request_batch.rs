@@ -41,7 +41,8 @@ impl LeaseRequestBatch {
     /// Starts a batch. `first` is the completed request that precedes the batch. `timer_at` is the time of the timer
     /// event that follows the batch.
     pub(in crate::engine::api_server) fn begin_batch(&mut self, first: CompletedLeaseRequests, timer_at: SimTime) {
-        (self.completed_requests, self.next_timer_at) = (Some(first), timer_at);
+        self.completed_requests = Some(first);
+        self.next_timer_at = timer_at;
     }
 
     /// Returns the time of the batch's next Lease request that has not been applied yet.
@@ -57,7 +58,8 @@ impl LeaseRequestBatch {
     /// Marks the batch's next Lease request as completed.
     pub(in crate::engine::api_server) fn complete_next(&mut self) {
         if let Some((at, completed)) = self.pending_request_times.pop_front().zip(self.completed_requests.as_mut()) {
-            (completed.count, completed.last_request_at) = (completed.count + 1, at);
+            completed.count += 1;
+            completed.last_request_at = at;
         }
     }
 
@@ -80,11 +82,9 @@ impl LeaseRequestBatch {
     /// ignored.
     pub(in crate::engine::api_server) fn take_timer_cancellation(&mut self, now: SimTime) -> bool {
         self.canceled_timer_times.retain(|at| *at >= now);
-        self.canceled_timer_times
-            .iter()
-            .position(|at| *at == now)
-            .map(|index| self.canceled_timer_times.swap_remove(index))
-            .is_some()
+        let Some(index) = self.canceled_timer_times.iter().position(|at| *at == now) else { return false };
+        self.canceled_timer_times.swap_remove(index);
+        true
     }
 }
 

@@ -150,14 +150,13 @@ impl PriorityLevel {
         if self.waiting_requests == 0 && self.can_execute(width) {
             return Admission::Seated(self.execute(now, queue, width, now));
         }
-        let arrived_at = self.virtual_time;
         let work = self.estimated_work(width);
         let entry = &mut self.queues[queue];
         entry.waiting_requests.push_back(QueuedRequest {
             request,
             width,
             queued_at: now,
-            virtual_arrival_time: arrived_at,
+            virtual_arrival_time: self.virtual_time,
         });
         entry.queued_work += work;
         self.waiting_requests += 1;
@@ -177,6 +176,8 @@ impl PriorityLevel {
         Admission::Seated(Seat { level: self.level, queue: 0, width, since: now, waited: SimDuration::ZERO })
     }
 
+    /// Returns the queue of the flow's hand that has the least queued work. The search starts at a different card for
+    /// each request, so that ties do not always go to the same queue. Mirrors upstream's `shuffleShardLocked`.
     fn choose_queue(&self, flow: u64) -> usize {
         let size = effective_hand_size(self.config.queue_count, self.config.hand_size);
         let first = (self.enqueue_count % size as u64) as usize;
@@ -312,8 +313,11 @@ impl PriorityLevel {
             queued.extend(queue.waiting_requests.drain(..).map(|waiting| waiting.request));
             *queue = Queue::default();
         }
-        (self.waiting_requests, self.queued_seat_demand, self.seats_used) = (0, 0, 0);
-        (self.executing_requests, self.active_queue_count) = (0, 0);
+        self.waiting_requests = 0;
+        self.queued_seat_demand = 0;
+        self.seats_used = 0;
+        self.executing_requests = 0;
+        self.active_queue_count = 0;
         self.demand = SeatDemand::default();
         self.demand.set(now, 0);
         self.retry_after_tracker = RetryAfterTracker::default();

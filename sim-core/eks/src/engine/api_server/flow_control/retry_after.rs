@@ -1,4 +1,5 @@
 //! The `Retry-After` value of 429 responses, which rises while many requests are dropped and falls when few are.
+//! Mirrors upstream's `droppedRequestsTracker`.
 
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
@@ -11,9 +12,15 @@ const DROPS_PER_SECOND_TO_DOUBLE: u64 = 3;
 pub struct RetryAfterTracker {
     retry_after_seconds: u64,
     changed_at_second: u64,
-    /// The latest second in which a request was dropped, and the number of drops in it.
-    drops_in_current_second: (u64, u64),
-    drop_history: VecDeque<(u64, u64)>,
+    /// The drops of the latest second that had any.
+    latest_drops: DropsInSecond,
+    drop_history: VecDeque<DropsInSecond>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct DropsInSecond {
+    second: u64,
+    count: u64,
 }
 
 impl Default for RetryAfterTracker {
@@ -21,7 +28,7 @@ impl Default for RetryAfterTracker {
         RetryAfterTracker {
             retry_after_seconds: 1,
             changed_at_second: 0,
-            drops_in_current_second: (0, 0),
+            latest_drops: DropsInSecond::default(),
             drop_history: VecDeque::new(),
         }
     }
@@ -31,15 +38,15 @@ impl RetryAfterTracker {
     /// Records a dropped request. Returns its `Retry-After` value in seconds, at most `max`.
     pub(super) fn record_drop(&mut self, now: SimTime, max: u64) -> u64 {
         let second = now.as_secs_f64() as u64;
-        if second == self.drops_in_current_second.0 {
-            self.drops_in_current_second.1 += 1;
+        if second == self.latest_drops.second {
+            self.latest_drops.count += 1;
             return self.retry_after_seconds;
         }
-        self.drop_history.push_back(self.drops_in_current_second);
-        while self.drop_history.front().is_some_and(|(dropped_at, _)| dropped_at + max < second) {
+        self.drop_history.push_back(self.latest_drops);
+        while self.drop_history.front().is_some_and(|drops| drops.second + max < second) {
             self.drop_history.pop_front();
         }
-        self.drops_in_current_second = (second, 1);
+        self.latest_drops = DropsInSecond { second, count: 1 };
         if second >= self.changed_at_second + self.retry_after_seconds {
             self.adjust_retry_after(second, max);
         }
@@ -50,13 +57,14 @@ impl RetryAfterTracker {
     /// `Retry-After` value. The value doubles at three or more drops per second. It falls by one second at less than
     /// one drop per second.
     fn adjust_retry_after(&mut self, second: u64, max: u64) {
-        let is_recent = |dropped_at: u64| dropped_at + self.retry_after_seconds >= second;
-        let dropped: u64 =
-            self.drop_history.iter().filter(|(dropped_at, _)| is_recent(*dropped_at)).map(|(_, count)| count).sum();
+        let is_recent = |drops: &&DropsInSecond| drops.second + self.retry_after_seconds >= second;
+        let dropped: u64 = self.drop_history.iter().filter(is_recent).map(|drops| drops.count).sum();
         if dropped >= DROPS_PER_SECOND_TO_DOUBLE * self.retry_after_seconds {
-            (self.retry_after_seconds, self.changed_at_second) = ((2 * self.retry_after_seconds).min(max), second);
+            self.retry_after_seconds = (2 * self.retry_after_seconds).min(max);
+            self.changed_at_second = second;
         } else if dropped < self.retry_after_seconds && self.retry_after_seconds > 1 {
-            (self.retry_after_seconds, self.changed_at_second) = (self.retry_after_seconds - 1, second);
+            self.retry_after_seconds -= 1;
+            self.changed_at_second = second;
         }
     }
 }

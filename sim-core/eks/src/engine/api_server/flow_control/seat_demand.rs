@@ -22,6 +22,14 @@ pub struct SeatDemand {
     total_seat_seconds: f64,
 }
 
+/// A priority level's demand at the end of a borrowing period, in seats.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct PeriodDemand {
+    pub(super) high_water_mark: u64,
+    /// The mean plus one standard deviation, smoothed over the periods.
+    pub(super) smoothed: f64,
+}
+
 impl SeatDemand {
     /// Sets the number of seats in demand from `now` on.
     #[inline]
@@ -52,9 +60,8 @@ impl SeatDemand {
         self.total_seat_seconds
     }
 
-    /// Ends the current measurement period. Returns the period's peak demand and the smoothed envelope of the demand.
-    /// The envelope is the mean demand plus one standard deviation.
-    pub(super) fn end_period(&mut self, now: SimTime) -> (u64, f64) {
+    /// Ends the current measurement period, and starts the next.
+    pub(super) fn end_period(&mut self, now: SimTime) -> PeriodDemand {
         self.accumulate_until(now);
         let seconds = now.saturating_since(self.period_start).as_secs_f64();
         if seconds > 0.0 {
@@ -63,10 +70,12 @@ impl SeatDemand {
             self.smoothed_envelope =
                 envelope.max(SMOOTHING_COEFFICIENT * self.smoothed_envelope + (1.0 - SMOOTHING_COEFFICIENT) * envelope);
         }
-        let peak = self.high_water_mark;
-        (self.period_start, self.period_seat_seconds, self.period_squared_seat_seconds, self.high_water_mark) =
-            (now, 0.0, 0.0, self.current_seats);
-        (peak, self.smoothed_envelope)
+        let demand = PeriodDemand { high_water_mark: self.high_water_mark, smoothed: self.smoothed_envelope };
+        self.period_start = now;
+        self.period_seat_seconds = 0.0;
+        self.period_squared_seat_seconds = 0.0;
+        self.high_water_mark = self.current_seats;
+        demand
     }
 }
 
@@ -82,7 +91,8 @@ pub struct SeatAllocationInput {
 }
 
 /// Divides `total` seats among the levels in proportion to their targets. Each level stays between its minimum and its
-/// maximum. Returns `None` if these bounds do not allow a sum of `total`.
+/// maximum. Returns `None` if these bounds do not allow a sum of `total`. Mirrors upstream's
+/// `computeConcurrencyAllocation`.
 pub(super) fn allocate_seats<const N: usize>(total: f64, claims: &[SeatAllocationInput; N]) -> Option<[f64; N]> {
     /// The target that is assumed for a level without demand, to avoid a division by zero.
     const MIN_TARGET: f64 = 0.001;
@@ -116,8 +126,12 @@ mod tests {
         let mut demand = SeatDemand::default();
         demand.set(at(0), 4);
         demand.set(at(5), 0);
-        assert_eq!(demand.end_period(at(10)), (4, 4.0), "mean 2, deviation 2");
-        let (peak, smoothed) = demand.end_period(at(20));
+        assert_eq!(
+            demand.end_period(at(10)),
+            PeriodDemand { high_water_mark: 4, smoothed: 4.0 },
+            "mean 2, deviation 2"
+        );
+        let PeriodDemand { high_water_mark: peak, smoothed } = demand.end_period(at(20));
         assert!(peak == 0 && (smoothed - 4.0 * SMOOTHING_COEFFICIENT).abs() < 1e-12, "{smoothed}");
     }
 

@@ -36,9 +36,11 @@ pub fn deal(mut hash: u64, deck: u64, size: u64) -> Hand {
         let remaining = deck - dealt as u64;
         let mut card = (hash % remaining) as u16;
         hash /= remaining;
+        // `card` counts only the queues that are left. Skip those that are already dealt.
         let mut position = 0;
         while position < dealt && sorted[position] <= card {
-            (card, position) = (card + 1, position + 1);
+            card += 1;
+            position += 1;
         }
         for later in (position..dealt).rev() {
             sorted[later + 1] = sorted[later];

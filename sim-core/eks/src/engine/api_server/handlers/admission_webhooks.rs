@@ -72,6 +72,7 @@ impl World {
         false
     }
 
+    /// Returns whether a webhook responds in time to the call that a release makes through any API server.
     fn answers_release(&self, webhook: usize, step_index: u32) -> bool {
         let fraction = self.key.draw(RELEASE_CALL_STREAM, u64::from(step_index), webhook as u64).uniform();
         let mut servers = (0..self.api_fast_path.servers.len() as u16).map(ApiServerId);
@@ -109,6 +110,8 @@ impl World {
         self.api.webhooks.call(webhook, latency + round_trip.unwrap_or_default(), config.timeout, round_trip.is_some())
     }
 
+    /// Records a failed call. Its cause is, in this order: a fault of the webhook, a lost node, the state of the
+    /// webhook's workload, or the last change of the VPC.
     fn record_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
         let deployment = self.model.webhooks[webhook].deployment;
         let backend_cause = deployment.and_then(|index| self.cluster.deployments[index].story);

@@ -20,6 +20,7 @@ use crate::engine::network::vpc::Vpc;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
 use crate::model::Model;
+use crate::objects::fast_path_limits::MAX_LATENCY;
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const STS_LATENCY_STREAM: StreamId = StreamId::new("authentication/sts");
@@ -96,24 +97,21 @@ impl Authenticator<'_> {
 
     /// Authenticates a request that is not simulated step by step (the fast path), assuming that STS is healthy.
     /// `arrives_at` is the time at which the request reaches its API server. Returns the authentication latency. If the
-    /// latency would exceed `limit`, returns `None` and changes nothing.
+    /// latency would exceed [`MAX_LATENCY`], returns `None` and changes nothing.
     #[inline]
     pub(super) fn try_authenticate_on_fast_path(
         &mut self,
-        limit: SimDuration,
         arrives_at: SimTime,
-        (caller, server): (Caller, ApiServerId),
+        caller: Caller,
+        server: ApiServerId,
         (entity, ordinal): (u64, u64),
     ) -> Option<SimDuration> {
         if self.can_authenticate_without_sts(arrives_at, caller, server) {
             return Some(SimDuration::ZERO);
         }
-        let latency = self.model.parameters.authentication.sts_latency.duration(&mut self.key.draw(
-            STS_LATENCY_STREAM,
-            entity,
-            ordinal,
-        ));
-        if latency > limit {
+        let mut draw = self.key.draw(STS_LATENCY_STREAM, entity, ordinal);
+        let latency = self.model.parameters.authentication.sts_latency.duration(&mut draw);
+        if latency > MAX_LATENCY {
             return None;
         }
         self.api.cache_token(&self.model.parameters, self.key, arrives_at + latency, caller, server);

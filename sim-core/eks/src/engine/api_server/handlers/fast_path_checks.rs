@@ -34,10 +34,12 @@ impl World {
         may_have_changed: bool,
         calendar: &mut Calendar,
     ) {
-        if self.api_fast_path.is_batching_lease_requests
-            && (self.api_fast_path.is_fast_path_disabled(now)
-                || may_have_changed
-                    && !self.api_fast_path.can_keep_batching_lease_requests(self.control_plane_health(), now))
+        if !self.api_fast_path.is_batching_lease_requests {
+            return;
+        }
+        if self.api_fast_path.is_fast_path_disabled(now)
+            || (may_have_changed
+                && !self.api_fast_path.can_keep_batching_lease_requests(self.control_plane_health(), now))
         {
             self.stop_batching_lease_requests(now, calendar);
         }
@@ -68,19 +70,22 @@ impl World {
             let server_state = &mut self.api_fast_path.servers[server.index()];
             // Only the periodic check marks a server as healthy again. Otherwise the time of the recovery would depend
             // on which unrelated events happen to trigger a check.
-            server_state.is_healthy &= is_healthy;
             if is_periodic {
-                (server_state.is_healthy, server_state.lease_fan_out_cpu) = (is_healthy, lease_fan_out);
+                server_state.is_healthy = is_healthy;
+                server_state.lease_fan_out_cpu = lease_fan_out;
+            } else if !is_healthy {
+                server_state.is_healthy = false;
             }
         }
-        let zone =
+        let zone_if_healthy =
             |member| self.control_plane_health().is_etcd_member_healthy(member).then(|| self.etcd.zone_of(member));
-        let members = self.etcd.raft.ids().map(zone).collect();
-        let routes = if self.etcd.is_load_balanced() { self.etcd.member_by_api_server.clone() } else { Vec::new() };
+        let member_zones = self.etcd.raft.ids().map(zone_if_healthy).collect();
+        let connected_members =
+            if self.etcd.is_load_balanced() { self.etcd.member_by_api_server.clone() } else { Vec::new() };
         self.api_fast_path.set_etcd_layout(EtcdLayout {
             leader: self.etcd.raft.leader(),
-            member_zones: members,
-            connected_members: routes,
+            member_zones,
+            connected_members,
         });
     }
 }
@@ -102,9 +107,10 @@ impl FastPathState {
             has_fast_disks && has_short_tailed_delays(parameters) && are_timeouts_long_enough(parameters);
         let needs_exact_metrics = model.objectives.iter().any(objective_needs_full_simulation);
         let is_exact = model.objects.exact || needs_exact_metrics || parameters.network.jitter == 0.0;
-        match !is_exact && cannot_fail_by_chance && !etcd.uses_journal_backend() {
-            true => self.disable_fast_path(SimTime::ZERO),
-            false => self.disable_fast_path_permanently(),
+        if !is_exact && cannot_fail_by_chance && !etcd.uses_journal_backend() {
+            self.disable_fast_path(SimTime::ZERO);
+        } else {
+            self.disable_fast_path_permanently();
         }
         self.clients.resize_with(clients.external_clients.len(), Default::default);
     }

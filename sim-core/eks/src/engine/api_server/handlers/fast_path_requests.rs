@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! request -> (not routine, or control plane not steady) -> full simulation
-//!          -> (in a sampling interval, or too few samples) -> full simulation -> becomes a sample
+//!         -> (in a sampling interval, or too few samples) -> full simulation -> becomes a sample
 //!         -> picks a sample -> its load is recorded, its write takes effect -> response
 //! ```
 //!
@@ -17,8 +17,7 @@ use crate::engine::api_server::fast_path::{FastPathRequest, FastPathState};
 use crate::engine::api_server::flow_control::{Seat, Width, priority_level};
 use crate::engine::api_server::requests::{ClientPhase, Request};
 use crate::engine::api_server::state::ApiLayer;
-use crate::engine::clients::connections::ConnectionState;
-use crate::engine::clients::connections::NONE;
+use crate::engine::clients::connections::{ConnectionState, NONE};
 use crate::engine::cluster::ClusterState;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::RequestStep;
@@ -70,9 +69,8 @@ impl World {
             }
             return false;
         }
-        let Some(server) =
-            self.select_fast_path_server(now, connection, priority_level(&self.model.parameters, caller, op))
-        else {
+        let level = priority_level(&self.model.parameters, caller, op);
+        let Some(server) = self.select_fast_path_server(now, connection, level) else {
             return false;
         };
         let Some(sample) = self.api_fast_path.pick_sample(self.key, now, server, op, (entity, ordinal)) else {
@@ -86,14 +84,15 @@ impl World {
         if self.requests.should_send_goaway(&self.model.parameters, self.key, slot) {
             return false;
         }
-        let (arrives_at, endpoints) = (now + sample.client_to_server_latency, (caller, sample.server));
+        let arrives_at = now + sample.client_to_server_latency;
         let Some(authentication) =
-            self.authenticator().try_authenticate_on_fast_path(MAX_LATENCY, arrives_at, endpoints, (entity, ordinal))
+            self.authenticator().try_authenticate_on_fast_path(arrives_at, caller, sample.server, (entity, ordinal))
         else {
             return false;
         };
         let request = self.requests.at_mut(slot);
-        (request.passage, request.server) = (ClientPhase::Sent, sample.server);
+        request.passage = ClientPhase::Sent;
+        request.server = sample.server;
         request.server_life = self.api.servers[sample.server.index()].generation();
         self.connections.at_mut(connection).last_sent = now;
         self.api_fast_path
@@ -104,11 +103,16 @@ impl World {
         true
     }
 
-    /// Returns the API server at the other end of the long-lived connection with index `slot`. Returns `None` unless
+    /// Returns the API server at the other end of the long-lived connection with this index. Returns `None` unless
     /// that server would serve a request on the connection immediately.
     #[inline]
-    pub(super) fn select_fast_path_server(&mut self, now: SimTime, slot: u32, level: Level) -> Option<ApiServerId> {
-        let connection = self.connections.at(slot);
+    pub(super) fn select_fast_path_server(
+        &mut self,
+        now: SimTime,
+        connection_index: u32,
+        level: Level,
+    ) -> Option<ApiServerId> {
+        let connection = self.connections.at(connection_index);
         let ConnectionState::Open { server, silent: None, .. } = connection.state else { return None };
         if connection.is_forgotten || !self.api_fast_path.can_serve_immediately(&self.api, server, level) {
             return None;
@@ -152,12 +156,11 @@ impl World {
             return;
         }
         self.requests.at_mut(slot).passage = ClientPhase::AnswerSent;
-        match triggers_watchers(op) {
-            true => calendar.schedule(
-                now + fast_path_request.sample.server_to_client_latency,
-                self.requests.event_for_step(slot, RequestStep::Answered),
-            ),
-            false => self.on_response_received(now, slot, calendar),
+        if triggers_watchers(op) {
+            let responded_at = now + fast_path_request.sample.server_to_client_latency;
+            calendar.schedule(responded_at, self.requests.event_for_step(slot, RequestStep::Answered));
+        } else {
+            self.on_response_received(now, slot, calendar);
         }
     }
 
@@ -172,8 +175,8 @@ impl World {
         count: u64,
     ) {
         let FastPathRequest { sample, authentication_latency: authentication } = fast_path_request;
-        let (level, arrived) =
-            (priority_level(&self.model.parameters, caller, op), started_at + sample.client_to_server_latency);
+        let level = priority_level(&self.model.parameters, caller, op);
+        let arrived = started_at + sample.client_to_server_latency;
         self.metrics.flow.record_dispatches(arrived, level, SimDuration::ZERO, count);
         self.metrics.api_failure_causes.add_cpu_time(
             arrived,
@@ -222,10 +225,10 @@ impl World {
         if service_time > MAX_SEAT_HOLD_TIME && !is_list || seat.waited > SimDuration::ZERO {
             return self.api_fast_path.disable_and_clear_samples(now);
         }
-        let Some(inbound) = self.draw_response_delay(slot).filter(|_| !self.api_fast_path.is_fast_path_disabled(now))
-        else {
+        let Some(server_to_client_latency) = self.draw_response_delay(slot) else { return };
+        if self.api_fast_path.is_fast_path_disabled(now) {
             return;
-        };
+        }
         let is_write = op.work() == WorkKind::Write;
         let sample = RequestSample {
             server,
@@ -233,7 +236,7 @@ impl World {
             service_time,
             seats: seat.width.initial,
             etcd_latency: now.saturating_since(at_member),
-            server_to_client_latency: inbound,
+            server_to_client_latency,
             read_before_delete: self.api_fast_path.read_before_delete(slot),
             cpu: self.request_costs().draw_cpu_time(slot),
             handshake_cpu: matches!(caller, Caller::External(_))
@@ -242,9 +245,11 @@ impl World {
         };
         self.api_fast_path.samples_taken += 1;
         let Some(samples) = self.api_fast_path.samples_mut(caller, server) else { return };
-        match (is_list || seat.width == Width::ONE) && sample.total_latency() <= MAX_LATENCY {
-            true => samples.add(op.verb().0, sample),
-            false => samples.clear_kind(op.verb().0),
+        let (kind, _) = op.verb();
+        if (is_list || seat.width == Width::ONE) && sample.total_latency() <= MAX_LATENCY {
+            samples.add(kind, sample);
+        } else {
+            samples.clear_kind(kind);
         }
     }
 }
@@ -286,7 +291,9 @@ impl FastPath<'_> {
             server.cores.record_uncontended_job(cpu);
         }
         if op.work() != WorkKind::Cached {
-            sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.cpus.record_uncontended_work(member, cpu));
+            for (member, cpu) in sample.etcd_cpu {
+                self.etcd.cpus.record_uncontended_work(member, cpu);
+            }
         }
         if let Some(read) = sample.read_before_delete {
             self.etcd.cpus.record_uncontended_work(read.member, read.cpu);

@@ -53,7 +53,7 @@ impl World {
             return self.send_api_request(now, caller, op, None, calendar);
         };
         self.api.leases[component.index()].renew(server, now);
-        self.complete_lease_request_and_start_batch(now, (component, server), op, fast_path_request, calendar);
+        self.complete_lease_request_and_start_batch(now, component, server, op, fast_path_request, calendar);
     }
 
     /// Reads a leader Lease for a standby replica. If the replica could find the Lease expired and take over, the read
@@ -66,13 +66,14 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let (caller, op) = (Caller::Component(component, server), ApiOp::ReadLeadership(component, server));
-        let is_held = self.api.leases[component.index()].is_standby_locked_out_at(server, now + MAX_LATENCY);
-        let Some(fast_path_request) = is_held.then(|| self.try_start_request_without_events(now, caller, op)).flatten()
-        else {
+        if !self.api.leases[component.index()].is_standby_locked_out_at(server, now + MAX_LATENCY) {
+            return self.send_api_request(now, caller, op, None, calendar);
+        }
+        let Some(fast_path_request) = self.try_start_request_without_events(now, caller, op) else {
             return self.send_api_request(now, caller, op, None, calendar);
         };
         self.api.leases[component.index()].observe_record(server, now + fast_path_request.latency());
-        self.complete_lease_request_and_start_batch(now, (component, server), op, fast_path_request, calendar);
+        self.complete_lease_request_and_start_batch(now, component, server, op, fast_path_request, calendar);
     }
 
     /// Completes a candidate's Lease request, and batches its next requests so that they need no events.
@@ -83,7 +84,8 @@ impl World {
     fn complete_lease_request_and_start_batch(
         &mut self,
         now: SimTime,
-        (component, server): (Component, ApiServerId),
+        component: Component,
+        server: ApiServerId,
         op: ApiOp,
         fast_path_request: FastPathRequest,
         calendar: &mut Calendar,
@@ -106,15 +108,15 @@ impl World {
                 break;
             }
             self.api_fast_path.lease_batch_mut(component, server).add_request(next);
-            (next, attempts) = (after, attempts + 1);
+            next = after;
+            attempts += 1;
         }
         let caller = Caller::Component(component, server);
         if self.api_fast_path.lease_batch_mut(component, server).next_request_at().is_some() {
-            let (sample, generation) =
-                (fast_path_request.sample, self.api.leases[component.index()].generation(server));
-            self.api_fast_path
-                .lease_batch_mut(component, server)
-                .begin_batch(CompletedLeaseRequests { op, generation, sample, count: 1, last_request_at: now }, next);
+            let sample = fast_path_request.sample;
+            let generation = self.api.leases[component.index()].generation(server);
+            let first = CompletedLeaseRequests { op, generation, sample, count: 1, last_request_at: now };
+            self.api_fast_path.lease_batch_mut(component, server).begin_batch(first, next);
             self.api_fast_path.is_batching_lease_requests = true;
             self.fast_path().record_resource_usage(caller, op, &sample);
             self.record_client_outcome(now + fast_path_request.latency(), now, caller, op, Outcome::Succeeded);
@@ -128,7 +130,9 @@ impl World {
     /// requests of a component take their sequence numbers from one counter, so they must be numbered in time order.
     #[inline]
     pub(super) fn apply_batched_lease_requests_of_caller(&mut self, now: SimTime, caller: Caller) {
-        if let (true, Caller::Component(component, _)) = (self.api_fast_path.is_batching_lease_requests, caller) {
+        if self.api_fast_path.is_batching_lease_requests
+            && let Caller::Component(component, _) = caller
+        {
             self.apply_batched_lease_requests(now, component);
         }
     }
@@ -137,12 +141,10 @@ impl World {
     /// replicas are applied in time order.
     pub(crate) fn apply_batched_lease_requests(&mut self, now: SimTime, component: Component) {
         let warm_up_end = SimTime::ZERO + self.model.warm_up;
-        loop {
-            let all = (0..).zip(&self.api_fast_path.servers);
-            let due =
-                all.filter_map(|(id, state)| Some((state.lease_batches[component.index()].next_request_at()?, id)));
-            let Some((at, server)) = due.min().filter(|(at, _)| *at <= now) else { return };
-            let (server, caller) = (ApiServerId(server), Caller::Component(component, ApiServerId(server)));
+        while let Some((at, server)) = self.api_fast_path.next_batched_lease_request(component)
+            && at <= now
+        {
+            let caller = Caller::Component(component, server);
             let completed = *self
                 .api_fast_path
                 .lease_batch_mut(component, server)
@@ -164,22 +166,19 @@ impl World {
             self.fast_path().record_resource_usage(caller, completed.op, &sample);
             let lease = &mut self.api.leases[component.index()];
             lease.record_attempt(server, at);
+            // Only one of these has an effect: the first for the holder, the second for a standby.
             lease.renew(server, at);
             lease.observe_record(server, at);
         }
     }
 
     fn record_lease_batch_metrics(&mut self, now: SimTime, component: Component, server: ApiServerId) {
-        if let Some(CompletedLeaseRequests { op, sample, count, last_request_at: latest, .. }) =
+        if let Some(CompletedLeaseRequests { op, sample, count, last_request_at, .. }) =
             self.api_fast_path.lease_batch_mut(component, server).take_completed()
         {
+            let caller = Caller::Component(component, server);
             let fast_path_request = FastPathRequest { sample, authentication_latency: SimDuration::ZERO };
-            self.record_fast_path_successes(
-                now,
-                (latest, Caller::Component(component, server), op),
-                &fast_path_request,
-                count,
-            );
+            self.record_fast_path_successes(now, last_request_at, caller, op, &fast_path_request, count);
         }
     }
 
@@ -192,10 +191,11 @@ impl World {
             for server in (0..self.api_fast_path.servers.len() as u16).map(ApiServerId) {
                 self.record_lease_batch_metrics(now, component, server);
                 let generation = self.api.leases[component.index()].generation(server);
-                let attempts = self.api_fast_path.lease_batch_mut(component, server);
-                let is_current =
-                    attempts.completed_requests().is_some_and(|completed| completed.generation == generation);
-                if let Some(next) = attempts.cancel().filter(|_| is_current) {
+                let batch = self.api_fast_path.lease_batch_mut(component, server);
+                let is_current = batch.completed_requests().is_some_and(|completed| completed.generation == generation);
+                if let Some(next) = batch.cancel()
+                    && is_current
+                {
                     self.api.schedule_lease_attempt_at(next, component, server, calendar);
                 }
             }
@@ -204,14 +204,19 @@ impl World {
 }
 
 impl FastPathState {
+    /// Returns the time and the server of a component's earliest batched Lease request.
+    #[inline]
+    fn next_batched_lease_request(&self, component: Component) -> Option<(SimTime, ApiServerId)> {
+        let servers = (0..).map(ApiServerId).zip(&self.servers);
+        servers.filter_map(|(id, state)| Some((state.lease_batches[component.index()].next_request_at()?, id))).min()
+    }
+
     /// Whether all batched Lease requests, which run without events, would still succeed. Called after an event that
     /// may have changed the control plane.
     pub(super) fn can_keep_batching_lease_requests(&self, health: ControlPlaneHealth<'_>, now: SimTime) -> bool {
         let would_succeed = |component: Component, server: ApiServerId| {
-            let attempts = &self.servers[server.index()].lease_batches[component.index()];
-            let Some(completed) = attempts.completed_requests().filter(|_| attempts.next_request_at().is_some()) else {
-                return true;
-            };
+            let batch = &self.servers[server.index()].lease_batches[component.index()];
+            let (Some(completed), Some(_)) = (batch.completed_requests(), batch.next_request_at()) else { return true };
             health.api.leases[component.index()].is_current(server, completed.generation)
                 && health.is_server_healthy(server)
                 && health.api.leader(component).is_some_and(|(holder, _)| health.is_server_healthy(holder))

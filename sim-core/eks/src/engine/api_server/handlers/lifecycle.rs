@@ -87,7 +87,7 @@ impl World {
         }
         let (zone, generation) = (process.zone, process.generation());
         let zone_name = self.model.zone_name(zone);
-        let subject = u64::from(server.0) << 32 | u64::from(generation);
+        let subject = process_dedup_key(server, generation);
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerStopping, subject, || {
             format!("API server in {zone_name} begins a graceful shutdown: /readyz fails, but it still serves requests")
         });
@@ -117,7 +117,7 @@ impl World {
         // When the drain has just begun, the GOAWAY frames have not reached the clients yet. Wait at least one poll
         // interval even if the server is idle.
         let has_just_begun = now + self.model.parameters.control_plane.drain_timeout == until;
-        if !has_just_begun && process.is_idle() || now >= until {
+        if (!has_just_begun && process.is_idle()) || now >= until {
             return self.exit_server_process(now, server, calendar);
         }
         let next = (now + self.model.parameters.control_plane.drain_poll).min(until).max(now);
@@ -128,9 +128,9 @@ impl World {
     fn exit_server_process(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let cause = self.faults.latest_cause_by_zone[zone.index()];
-        let (zone_name, is_leaving) =
-            (self.model.zone_name(zone), self.api.fleet.at(server).role == ServerInstanceState::Leaving);
-        let subject = u64::from(server.0) << 32 | u64::from(self.api.servers[server.index()].generation());
+        let zone_name = self.model.zone_name(zone);
+        let is_leaving = self.api.fleet.at(server).role == ServerInstanceState::Leaving;
+        let subject = process_dedup_key(server, self.api.servers[server.index()].generation());
         let suffix = if is_leaving { " and its instance is terminated" } else { "" };
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerExits, subject, || {
             format!("API server in {zone_name} exits{suffix}")
@@ -180,7 +180,8 @@ impl World {
         if !process.is_silent() || process.is_up() {
             return;
         }
-        let (cause, instance) = (process.down_since().and_then(|(_, cause)| cause), self.api.fleet.at(server));
+        let cause = process.down_since().and_then(|(_, cause)| cause);
+        let instance = self.api.fleet.at(server);
         match instance.role {
             ServerInstanceState::Gone => {}
             ServerInstanceState::Leaving => self.terminate_server_instance(now, server, cause, calendar),
@@ -190,8 +191,9 @@ impl World {
                 self.replace_failed_api_server(now, server, instance.kind, cause, calendar);
             }
             ServerInstanceState::Serving | ServerInstanceState::Launching => {
+                // All zones are down, so EKS tries again later.
                 self.api.schedule_server_failure_detection(&self.model, self.key, now, server, calendar)
-            } // all zones are down
+            }
         }
     }
 
@@ -235,7 +237,8 @@ impl World {
         calendar: &mut Calendar,
     ) -> Option<ApiServerId> {
         let server = self.api.fleet.launch(spec)?;
-        let (parameters, members) = (parameters_for_api_server(&self.model, spec), self.etcd.raft.ids().count());
+        let parameters = parameters_for_api_server(&self.model, spec);
+        let members = self.etcd.raft.ids().count();
         self.api.servers.push(ApiServer::launching(zone, members, &parameters, now, cause));
         self.network.attach_api_server_eni(&self.vpc, &mut self.metrics.timeline, now, server, zone, cause);
         self.api.token_caches.push(TokenCache::default());
@@ -294,7 +297,7 @@ impl ApiLayer {
         calendar: &mut Calendar,
     ) {
         self.token_caches[server.index()].clear();
-        let objects = cluster.pod_objects() + 2 * u64::from(cluster.node_count());
+        let objects = cluster.pod_objects() + 2 * u64::from(cluster.node_count()); // a Node and its Lease
         let seconds = objects as f64 / model.parameters.control_plane.first_lists_per_s;
         self.submit_cpu_job(now, server, CpuJob::Start, SimDuration::from_secs_f64(seconds), calendar);
     }
@@ -322,4 +325,9 @@ impl ApiLayer {
         let gap = model.parameters.control_plane.restart_gap;
         calendar.schedule(now + gap, Event::Server(server, generation, ServerStep::NextRestarts));
     }
+}
+
+/// Identifies one process of an API server, so that the timeline does not merge the shutdowns of different processes.
+fn process_dedup_key(server: ApiServerId, generation: u32) -> u64 {
+    u64::from(server.0) << 32 | u64::from(generation)
 }

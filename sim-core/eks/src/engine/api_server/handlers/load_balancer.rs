@@ -97,19 +97,20 @@ impl World {
         }
     }
 
-    /// Handles an event of an NLB target. Ignores stale events.
+    /// Handles an event of an NLB target. Ignores stale events. `sequence` numbers the status change for `Routed`, and
+    /// the series of health checks for `CheckBegins` and `CheckEnds`.
     #[cold]
     pub(crate) fn handle_nlb_target_event(
         &mut self,
         now: SimTime,
         server: ApiServerId,
         node: ZoneId,
-        number: u32,
+        sequence: u32,
         step: TargetStep,
         calendar: &mut Calendar,
     ) {
         match step {
-            TargetStep::Routed => self.api.nlb.apply_health_change(node, server, number),
+            TargetStep::Routed => self.api.nlb.apply_health_change(node, server, sequence),
             TargetStep::Registered => self.on_nlb_target_registered(now, server, node, calendar),
             TargetStep::Closed => {
                 self.api.nlb.close(server);
@@ -124,8 +125,8 @@ impl World {
                     self.reset_nlb_flows(now, node, server, None, calendar);
                 }
             }
-            _ if !self.api.nlb.is_health_check_current(node, server, number) || !self.zones.has_power(node) => {}
-            TargetStep::CheckBegins => self.begin_nlb_health_check(now, server, node, number, calendar),
+            _ if !self.api.nlb.is_health_check_current(node, server, sequence) || !self.zones.has_power(node) => {}
+            TargetStep::CheckBegins => self.begin_nlb_health_check(now, server, node, sequence, calendar),
             TargetStep::CheckEnds => {
                 let timeout = self.model.parameters.nlb.health_check_timeout;
                 let started_at = SimTime::ZERO + now.saturating_since(SimTime::ZERO + timeout);
@@ -135,7 +136,7 @@ impl World {
                 let passed = !is_too_slow
                     && self.control_plane_health().health_check_response(now, node, server)
                         == HealthCheckResponse::Passed;
-                self.finish_nlb_health_check(now, server, node, number, passed, calendar);
+                self.finish_nlb_health_check(now, server, node, sequence, passed, calendar);
             }
         }
     }
@@ -149,11 +150,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let nlb = &self.model.parameters.nlb;
-        let (interval, timeout, is_interval_from_end) =
-            (nlb.health_check_interval, nlb.health_check_timeout, nlb.interval_from_end);
+        let timeout = nlb.health_check_timeout;
         let etcd_timeout = timeout.min(self.model.parameters.api_server.readyz_etcd_timeout);
-        if !is_interval_from_end {
-            calendar.schedule(now + interval, Event::Target(server, node, generation, TargetStep::CheckBegins));
+        if !nlb.interval_from_end {
+            let next = now + nlb.health_check_interval;
+            calendar.schedule(next, Event::Target(server, node, generation, TargetStep::CheckBegins));
         }
         let duration = match self.control_plane_health().health_check_response(now, node, server) {
             _ if self.control_plane_health().is_health_check_too_slow(now, node, server) => timeout,
@@ -226,17 +227,16 @@ impl World {
 
     fn publish_nlb_addresses(&mut self, now: SimTime) {
         let (removed, added) = self.network.dns.publish(DnsView::Public, self.api.nlb.dns_addresses());
-        for zone in nlb_zones(removed) {
-            let (name, cause) = (self.model.zone_name(zone), self.faults.latest_cause_by_zone[zone.index()]);
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {
-                format!("the NLB address in {name} is removed from DNS (cached until the TTL expires)")
-            });
-        }
-        for zone in nlb_zones(added) {
-            let (name, cause) = (self.model.zone_name(zone), self.faults.latest_cause_by_zone[zone.index()]);
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsListed, zone, || {
-                format!("the NLB address in {name} is added to DNS")
-            });
+        for (addresses, kind, change) in [
+            (removed, EventKind::DnsWithdrawn, "removed from DNS (cached until the TTL expires)"),
+            (added, EventKind::DnsListed, "added to DNS"),
+        ] {
+            for zone in nlb_zones(addresses) {
+                let name = self.model.zone_name(zone);
+                let cause = self.faults.latest_cause_by_zone[zone.index()];
+                let text = || format!("the NLB address in {name} is {change}");
+                self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, text);
+            }
         }
     }
 }

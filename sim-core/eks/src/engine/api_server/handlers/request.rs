@@ -52,7 +52,8 @@ impl World {
         let body_bytes =
             stated_bytes.unwrap_or_else(|| self.etcd.written_object_bytes(&self.model.parameters, caller, op));
         let request = self.requests.at_mut(slot);
-        (request.cause, request.body_bytes) = (cause, body_bytes);
+        request.cause = cause;
+        request.body_bytes = body_bytes;
         self.requests.attach_to_connection(&mut self.connections, slot, connection);
         if is_counted_in_client_metrics(&self.etcd, caller) {
             self.metrics.requests.record_starts(now, op, self.clients.request_weight(caller, now));
@@ -145,7 +146,8 @@ impl World {
             return self.reset_idle_nlb_connection(now, slot, address, server, calendar);
         }
         let request = self.requests.at_mut(slot);
-        (request.passage, request.standing) = (ClientPhase::Sent, ServerPhase::Arriving);
+        request.passage = ClientPhase::Sent;
+        request.standing = ServerPhase::Arriving;
         request.server = server;
         request.server_life = self.api.servers[server.index()].generation();
         let delay = self.network_view().draw_client_server_delay(
@@ -224,7 +226,10 @@ impl World {
     /// Returns the network delay of a request's response. Returns `None` if the client has stopped waiting or the
     /// connection is not working.
     pub(super) fn draw_response_delay(&self, slot: u32) -> Option<SimDuration> {
-        let Request { caller, server, connection, .. } = *Some(self.requests.at(slot)).filter(|it| it.is_awaited())?;
+        if !self.requests.at(slot).is_awaited() {
+            return None;
+        }
+        let Request { caller, server, connection, .. } = *self.requests.at(slot);
         let connection = self.connections.at(connection);
         let ConnectionState::Open { through: address, silent: None, .. } = connection.state else { return None };
         Some(self.network_view().draw_client_server_delay(
@@ -272,8 +277,8 @@ impl World {
             return self.requests.mark_response_stuck(&mut self.connections, now, slot);
         }
         connection.last_read = now;
-        let (connection_slot, has_goaway) =
-            (request.connection, self.requests.should_send_goaway(&self.model.parameters, self.key, slot));
+        let connection_slot = request.connection;
+        let has_goaway = self.requests.should_send_goaway(&self.model.parameters, self.key, slot);
         self.finish_request_on_client(now, slot, outcome, calendar);
         if has_goaway {
             self.on_goaway(now, connection_slot, calendar);
@@ -302,7 +307,8 @@ impl World {
         self.on_api_response(now, caller, op, outcome, cause, calendar);
     }
 
-    /// Removes a request from its connection, and records its outcome in the metrics.
+    /// Removes a request from its connection, and records its outcome in the metrics. Returns the request's caller,
+    /// operation and cause. A failed request without a cause of its own gets the cause of its failure.
     pub(crate) fn detach_request_and_record_outcome(
         &mut self,
         now: SimTime,
@@ -312,10 +318,11 @@ impl World {
         self.requests.detach_from_connection(&mut self.connections, slot);
         let request = self.requests.at_mut(slot);
         request.passage = ClientPhase::Over;
-        let (caller, op, started_at, cause) = (request.caller, request.aim, request.begun, request.cause);
-        let connection = request.connection;
+        let Request { caller, aim: op, begun: started_at, cause, connection, trouble, .. } = *request;
         let entry = self.connections.at(connection);
-        let (failure_cause, location) = (request.trouble.or(entry.cause).or(cause), entry.origin.place);
+        let failure_cause = trouble.or(entry.cause).or(cause);
+        let reported_cause = if outcome.is_error() { cause.or(failure_cause) } else { cause };
+        let location = entry.origin.place;
         if outcome.is_error() {
             self.count_api_failure(now, slot, outcome, failure_cause);
             if self.api_fast_path.is_marked_for_sampling(self.requests.handle_of(slot)) {
@@ -329,7 +336,7 @@ impl World {
             self.connections.remove(connection);
         }
         if !is_counted_in_client_metrics(&self.etcd, caller) {
-            return (caller, op, cause.or(failure_cause.filter(|_| outcome.is_error())));
+            return (caller, op, reported_cause);
         }
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone), Outcome::Succeeded) = (caller, location, outcome) {
             self.metrics.struck_zone.record_success(now, started_at, zone);
@@ -342,6 +349,6 @@ impl World {
                 Message::from(text).with_reason(outcome.name())
             });
         }
-        (caller, op, cause.or(failure_cause.filter(|_| outcome.is_error())))
+        (caller, op, reported_cause)
     }
 }

@@ -18,6 +18,7 @@ use crate::engine::api_server::watchers::server_notifying_kubelet;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
+use crate::parameters::ApiServerParameters;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
@@ -45,9 +46,12 @@ impl World {
         let request_ref = self.requests.handle_of(slot);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let stated_level = self.clients.open_loop_requests(&self.model, caller).and_then(|requests| requests.level);
-        let level = (stated_level.filter(|_| self.model.parameters.flow_control.enabled))
-            .unwrap_or_else(|| priority_level(&self.model.parameters, caller, op));
-        let (flow, width) = (self.request_costs().flow_hash(slot), self.request_costs().required_seats(slot, level));
+        let level = match stated_level {
+            Some(level) if self.model.parameters.flow_control.enabled => level,
+            _ => priority_level(&self.model.parameters, caller, op),
+        };
+        let flow = self.request_costs().flow_hash(slot);
+        let width = self.request_costs().required_seats(slot, level);
         let timeouts = self.clients.timeout_queues.for_request(caller, op);
         if !timeouts.is_set_by_client {
             calendar.schedule_in_lane(timeouts.request_timeout_queue, Event::ServerDeadline(request_ref));
@@ -158,13 +162,11 @@ impl World {
         let bytes = (response_bytes as f64 * parameters.api_server.list_memory_factor) as u64;
         let cache_bytes = watch_cache_memory(&self.model, &self.cluster);
         self.requests.at_mut(slot).memory = bytes;
-        if !self.api.servers[server.index()].memory.allocate(bytes, cache_bytes) {
-            self.api.servers[server.index()].out_of_memory_cause = cause.filter(|_| matches!(op, ApiOp::Workload(..)));
+        let process = &mut self.api.servers[server.index()];
+        if !process.memory.allocate(bytes, cache_bytes) {
+            process.out_of_memory_cause = if matches!(op, ApiOp::Workload(..)) { cause } else { None };
             let after_this_instant = now + SimDuration::from_nanos(1); // after all other events at `now`
-            calendar.schedule(
-                after_this_instant,
-                Event::OutOfMemory(server, self.api.servers[server.index()].generation()),
-            );
+            calendar.schedule(after_this_instant, Event::OutOfMemory(server, process.generation()));
         }
     }
 
@@ -217,11 +219,10 @@ impl World {
     ) {
         let parameters = &self.model.parameters;
         let decoding = op.caching_cpu(self.request_costs().object_bytes(caller, op), parameters);
-        let parameters = &parameters.api_server;
-        let (cpu_per_watcher, min_batch_cpu, wake_up_cpu) =
-            (parameters.watch_event_cpu, parameters.watch_batch_cpu, parameters.wake_up_cpu);
+        let ApiServerParameters { watch_event_cpu, watch_batch_cpu, wake_up_cpu, .. } = parameters.api_server;
         let kubelet_server = server_notifying_kubelet(&self.cluster, &self.clients, op);
-        let (resource, mut lagging) = (op.resource(), Vec::new());
+        let resource = op.resource();
+        let mut lagging = Vec::new();
         for server in self.api.server_ids() {
             if !self.api.servers[server.index()].is_up() {
                 continue;
@@ -233,14 +234,14 @@ impl World {
             if resource == Resource::Pods {
                 process.pod_watches.dispatch(now, &process.watch_cache, &mut lagging);
             }
-            let cpu = decoding + cpu_per_watcher * watchers;
+            let cpu = decoding + watch_event_cpu * watchers;
             process.fan_out += cpu;
             process.cores.charge_wakeup_cpu(wake_up_cpu);
             process.cores.charge_fan_out_cpu(cpu);
-            if process.fan_out >= min_batch_cpu {
-                let cpu = std::mem::take(&mut process.fan_out);
+            if process.fan_out >= watch_batch_cpu {
+                let batch_cpu = std::mem::take(&mut process.fan_out);
                 process.pod_watches.on_fan_out_submitted(&process.watch_cache);
-                self.api.submit_cpu_job(now, server, CpuJob::FanOut, cpu, calendar);
+                self.api.submit_cpu_job(now, server, CpuJob::FanOut, batch_cpu, calendar);
             }
         }
         for (worker, reason) in lagging {

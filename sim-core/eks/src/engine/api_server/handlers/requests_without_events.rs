@@ -14,7 +14,7 @@ use crate::engine::event::Calendar;
 use crate::engine::network::zones::NetworkLocation;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, WorkloadId};
-use crate::objects::fast_path_limits::{MAX_LATENCY, MIN_SAMPLES_FOR_COMMANDS, POD_COUNT_DRIFT_THRESHOLD};
+use crate::objects::fast_path_limits::{MIN_SAMPLES_FOR_COMMANDS, POD_COUNT_DRIFT_THRESHOLD};
 use sim_kernel::SimTime;
 
 impl World {
@@ -87,14 +87,15 @@ impl World {
         if may_get_goaway || !self.check_fast_path_enabled(now) || !self.fast_path().is_eligible(caller, op) {
             return None;
         }
-        let (connection, request_key) =
-            (self.callers().ensure_main_connection(caller), self.callers().peek_request_rng_key(caller));
+        let connection = self.callers().ensure_main_connection(caller);
+        let request_key = self.callers().peek_request_rng_key(caller);
         let server =
             self.select_fast_path_server(now, connection, priority_level(&self.model.parameters, caller, op))?;
         let sample = self.api_fast_path.pick_sample(self.key, now, server, op, request_key)?;
         let fast_path_request = self.try_authenticate_without_events(now, caller, sample, request_key)?;
         let connection = self.connections.at_mut(connection);
-        (connection.last_sent, connection.last_read) = (now, now + fast_path_request.latency());
+        connection.last_sent = now;
+        connection.last_read = now + fast_path_request.latency();
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone)) = (caller, connection.origin.place) {
             self.metrics.struck_zone.record_success(connection.last_read, now, zone);
         }
@@ -139,16 +140,20 @@ impl World {
     fn check_command_served_immediately(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         let origin = self.clients.external_clients[client as usize].origin;
         let addresses = self.endpoint_resolver().resolve(now, ConnectionOwner::External(client), origin);
-        let lookup = (addresses, self.api_fast_path.check_count);
-        if self.api_fast_path.clients[client as usize].last_dns_lookup != lookup {
+        let check_count = self.api_fast_path.check_count;
+        let state = &self.api_fast_path.clients[client as usize];
+        if state.addresses != addresses || state.check_count_at_lookup != check_count {
             let servers = self.network_view().reliably_reachable_servers(origin, addresses);
             let state = &mut self.api_fast_path.clients[client as usize];
-            if (state.last_dns_lookup.0, &state.reachable_servers) != (addresses, &servers) {
+            if state.addresses != addresses || state.reachable_servers != servers {
                 state.samples.clear();
             }
-            (state.last_dns_lookup, state.reachable_servers) = (lookup, servers);
+            state.addresses = addresses;
+            state.check_count_at_lookup = check_count;
+            state.reachable_servers = servers;
         }
-        let (state, pods) = (&mut self.api_fast_path.clients[client as usize], self.cluster.pod_objects());
+        let state = &mut self.api_fast_path.clients[client as usize];
+        let pods = self.cluster.pod_objects();
         if op.work() == WorkKind::List
             && pods.abs_diff(state.pod_count_at_sampling) as f64 > POD_COUNT_DRIFT_THRESHOLD * pods as f64
         {
@@ -173,13 +178,9 @@ impl World {
         sample: RequestSample,
         request_key: (u64, u64),
     ) -> Option<FastPathRequest> {
-        let endpoints = (caller, sample.server);
-        let authentication = self.authenticator().try_authenticate_on_fast_path(
-            MAX_LATENCY,
-            now + sample.client_to_server_latency,
-            endpoints,
-            request_key,
-        )?;
+        let arrives_at = now + sample.client_to_server_latency;
+        let authentication =
+            self.authenticator().try_authenticate_on_fast_path(arrives_at, caller, sample.server, request_key)?;
         self.callers().next_request_rng_key(caller);
         Some(FastPathRequest { sample, authentication_latency: authentication })
     }
@@ -196,7 +197,7 @@ impl World {
     ) -> SimTime {
         let responded_at = now + fast_path_request.latency();
         self.fast_path().record_resource_usage(caller, op, &fast_path_request.sample);
-        self.record_fast_path_successes(now, (now, caller, op), fast_path_request, 1);
+        self.record_fast_path_successes(now, now, caller, op, fast_path_request, 1);
         self.record_client_outcome(responded_at, now, caller, op, Outcome::Succeeded);
         responded_at
     }
@@ -206,7 +207,9 @@ impl World {
     pub(super) fn record_fast_path_successes(
         &mut self,
         now: SimTime,
-        (started_at, caller, op): (SimTime, Caller, ApiOp),
+        started_at: SimTime,
+        caller: Caller,
+        op: ApiOp,
         fast_path_request: &FastPathRequest,
         count: u64,
     ) {

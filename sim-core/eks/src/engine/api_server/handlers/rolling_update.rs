@@ -19,18 +19,16 @@ use crate::engine::network::state::Network;
 use crate::engine::network::vpc::Vpc;
 use crate::engine::settings::{control_plane_scaling_step, parameters_for_api_server};
 use crate::engine::world::World;
-use crate::ids::ApiServerId;
-use crate::ids::GroupId;
+use crate::ids::{ApiServerId, GroupId};
 use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::Support;
-use crate::quantity::Tier;
-use crate::quantity::{BYTES_PER_GB, format_elapsed};
-use crate::record::SUBNET_IS_FULL;
-use crate::record::{EventKind, Weight};
+use crate::quantity::{BYTES_PER_GB, Tier, format_elapsed};
+use crate::record::{EventKind, SUBNET_IS_FULL, Weight};
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const FORCED_UPGRADE_DELAY_STREAM: StreamId = StreamId::new("control-plane/forced-upgrade");
+const NANOS_PER_DAY: i128 = 86_400_000_000_000;
 
 /// Returns the number of minor versions by which a kubelet may be older than the API servers. This is three for
 /// kubelets of version 1.25 or later, and two for older ones.
@@ -85,21 +83,16 @@ impl World {
     pub(crate) fn start_control_plane_upgrade(&mut self, now: SimTime, calendar: &mut Calendar) {
         let spec = ApiServerSpec { minor: self.api.fleet.spec().minor + 1, ..self.api.fleet.spec() };
         if let Some((group, kubelet)) = find_node_group_blocking_upgrade(&self.model, &self.ec2, spec.minor) {
-            let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.model.cluster.node_groups[group].name);
+            let name = &self.model.cluster.node_groups[group].name;
+            let subject =
+                InvolvedObjects::from(GroupId(group as _)).with_dedup_key(next_update_dedup_key(&self.api.fleet));
             let text = || {
                 format!(
                     "upgrade to 1.{} is rejected: node group {name} runs 1.{kubelet} and must be updated first",
                     spec.minor
                 )
             };
-            self.metrics.timeline.record(
-                now,
-                Weight::Turn,
-                None,
-                EventKind::ControlPlaneRefused,
-                InvolvedObjects::from(GroupId(group as _)).with_dedup_key(subject),
-                text,
-            );
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
             return;
         }
         let text = format!("control plane upgrade to 1.{} begins", spec.minor);
@@ -122,10 +115,8 @@ impl World {
             self.control_plane_updates().reject_if_blocked(now, Some("the control plane is already on this tier"));
             return;
         }
-        let (size, limit) = (
-            self.etcd.database.largest_file() as f64 / BYTES_PER_GB,
-            self.model.parameters.control_plane.standard_database_gb,
-        );
+        let size = self.etcd.database.largest_file() as f64 / BYTES_PER_GB;
+        let limit = self.model.parameters.control_plane.standard_database_gb;
         if tier == Tier::Standard && size > limit {
             let text = || {
                 format!(
@@ -179,9 +170,10 @@ impl World {
             .servers_with_role(ServerInstanceState::Serving)
             .chain(self.api.fleet.servers_with_role(ServerInstanceState::Launching))
             .collect();
-        let count = match spec.tier == self.api.fleet.spec().tier {
-            true => self.api.fleet.desired_count(),
-            false => parameters_for_api_server(&self.model, spec).api_server.count as usize,
+        let count = if spec.tier == self.api.fleet.spec().tier {
+            self.api.fleet.desired_count()
+        } else {
+            parameters_for_api_server(&self.model, spec).api_server.count as usize
         };
         let zones = self.api.pick_zones_for_update(&self.zones, &old, count);
         let new: Vec<ApiServerId> =
@@ -196,23 +188,23 @@ impl World {
                 EventKind::ControlPlaneNoInstance,
                 text,
             );
-            return new.into_iter().for_each(|server| self.api.fleet.set_role(server, ServerInstanceState::Gone));
+            for server in new {
+                self.api.fleet.set_role(server, ServerInstanceState::Gone);
+            }
+            return;
         }
-        self.control_plane_updates().store_and_schedule_rolling_update(
-            RollingUpdate {
-                reason,
-                kind: spec,
-                began: now,
-                lasts: duration,
-                old,
-                new,
-                removed: 0,
-                returning: false,
-                cause,
-            },
-            count,
-            calendar,
-        );
+        let update = RollingUpdate {
+            reason,
+            kind: spec,
+            began: now,
+            lasts: duration,
+            old,
+            new,
+            removed: 0,
+            returning: false,
+            cause,
+        };
+        self.control_plane_updates().store_and_schedule_rolling_update(update, count, calendar);
     }
 
     /// Takes the next step of the rolling update: it removes an old instance, completes the update, rolls the update
@@ -228,10 +220,12 @@ impl World {
         let all_terminated =
             update.old.iter().all(|server| self.api.fleet.at(*server).role == ServerInstanceState::Gone);
         let grace = self.model.parameters.control_plane.roll_patience;
-        let (is_overdue, cause) = (now >= update.began + update.lasts + grace, update.cause);
+        let is_overdue = now >= update.began + update.lasts + grace;
         let poll = now + self.model.parameters.control_plane.roll_poll;
         match next {
-            Some(old) if are_new_servers_healthy => self.remove_old_server(now, old, cause, generation, calendar),
+            Some(old) if are_new_servers_healthy => {
+                self.remove_old_server(now, old, update.cause, generation, calendar)
+            }
             Some(_) if is_overdue => self.roll_back_servers(now, calendar),
             None if all_terminated => self.complete_server_rolling_update(now, calendar),
             _ => calendar.schedule(poll, Event::RollingReplacement(generation)),
@@ -335,7 +329,7 @@ impl ControlPlaneUpdates<'_> {
         let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
         let from = Support::forced_from(version, parameters.control_plane.extended_support);
         let Some(days) = from.map(|from| from.days_since(parameters.cost.date)) else { return };
-        let at = i128::from(days) * 86_400_000_000_000
+        let at = i128::from(days) * NANOS_PER_DAY
             + i128::from(forced_upgrade_delay(&self.model.parameters, self.key, 0).as_nanos());
         if let Some(at) = u64::try_from(at).ok().map(SimTime::from_nanos).filter(|at| *at < self.model.end()) {
             calendar.schedule(at, Event::SupportEnded(0));
@@ -349,33 +343,24 @@ impl ControlPlaneUpdates<'_> {
     /// - The update would change nothing. The caller signals this case by passing a message in `no_change`.
     /// - The cluster subnets have too few free IP addresses for the network interfaces of the new API servers.
     pub(crate) fn reject_if_blocked(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
-        let is_rolling = self.fleet.roll().is_some();
-        let reason = match (is_rolling || self.vpc.update().is_some(), no_change) {
-            (true, _) if self.vpc.update().is_none() => "another update is still replacing the API servers".to_owned(),
-            (true, _) => "an endpoint access update is in progress".to_owned(),
-            (false, Some(no_change_reason)) => no_change_reason.to_owned(),
-            (false, None) => match self.network.address_shortage_for_update(self.model, self.vpc) {
-                Some(shortage) => shortage,
-                None => return false,
-            },
-        };
-        let subject = u64::from(self.fleet.rolls()) + 1;
-        let is_busy = is_rolling || self.vpc.update().is_some();
-        let mut message = Message::from(format!("control plane update is rejected: {reason}"));
-        let kind = if !is_busy && no_change.is_some() {
-            EventKind::ControlPlaneUnchanged
+        let rejection = |reason: &str| Message::from(format!("control plane update is rejected: {reason}"));
+        let (kind, message) = if self.vpc.update().is_some() {
+            (EventKind::ControlPlaneRefused, rejection("an endpoint access update is in progress"))
+        } else if self.fleet.roll().is_some() {
+            (EventKind::ControlPlaneRefused, rejection("another update is still replacing the API servers"))
+        } else if let Some(reason) = no_change {
+            (EventKind::ControlPlaneUnchanged, rejection(reason))
+        } else if let Some(shortage) = self.network.address_shortage_for_update(self.model, self.vpc) {
+            (EventKind::ControlPlaneRefused, rejection(&shortage).with_reason(SUBNET_IS_FULL))
         } else {
-            EventKind::ControlPlaneRefused
+            return false;
         };
-        if !is_busy && no_change.is_none() {
-            message = message.with_reason(SUBNET_IS_FULL);
-        }
-        self.timeline.record(now, Weight::Turn, None, kind, subject, || message);
+        self.timeline.record(now, Weight::Turn, None, kind, next_update_dedup_key(self.fleet), || message);
         true
     }
 
     pub(crate) fn record_start(&mut self, now: SimTime, text: String) -> Cause {
-        let subject = u64::from(self.fleet.rolls()) + 1;
+        let subject = next_update_dedup_key(self.fleet);
         self.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
     }
 
@@ -399,6 +384,11 @@ impl ControlPlaneUpdates<'_> {
     }
 }
 
+/// Returns the number of the next update, which keeps its timeline events apart from those of earlier updates.
+fn next_update_dedup_key(fleet: &Fleet) -> u64 {
+    u64::from(fleet.rolls()) + 1
+}
+
 /// Draws the delay before EKS attempts the upgrade that it forces at end of support.
 fn forced_upgrade_delay(parameters: &Parameters, key: RunKey, attempt: u32) -> SimDuration {
     let distribution = &parameters.control_plane.forced_upgrade_delay;
@@ -408,10 +398,10 @@ fn forced_upgrade_delay(parameters: &Parameters, key: RunKey, attempt: u32) -> S
 /// Finds a managed node group whose kubelets would be too old for API servers of the minor version `minor`. Returns the
 /// group's index and the minor version of its kubelets.
 fn find_node_group_blocking_upgrade(model: &Model, ec2: &Ec2, minor: u32) -> Option<(usize, u32)> {
-    let groups = ec2.node_groups().iter().zip(&model.cluster.node_groups);
+    let mut groups = ec2.node_groups().iter().zip(&model.cluster.node_groups);
     let is_too_old = |group: &NodeGroup| {
         group.instance_count() > 0 && group.kubelet + max_kubelet_version_skew(group.kubelet) < minor
     };
-    let at = { groups }.position(|(group, planned)| planned.managed && is_too_old(group))?;
+    let at = groups.position(|(group, planned)| planned.managed && is_too_old(group))?;
     Some((at, ec2.node_groups()[at].kubelet))
 }

@@ -34,12 +34,12 @@ impl World {
         };
         let (direction, size) = if step > spec.step { ("up", "larger") } else { ("down", "smaller") };
         let subject = u64::from(self.api.fleet.rolls());
-        let cause =
-            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneScales, subject, || {
-                format!(
-                    "EKS scales the standard control plane {direction} to match its load and launches {size} API servers"
-                )
-            });
+        let text = || {
+            format!(
+                "EKS scales the standard control plane {direction} to match its load and launches {size} API servers"
+            )
+        };
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneScales, subject, text);
         self.start_server_rolling_update(
             now,
             RollingUpdateReason::Scaling,

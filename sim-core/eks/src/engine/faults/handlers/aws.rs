@@ -44,8 +44,8 @@ impl AwsCall {
 
 impl World {
     /// Decides at random whether an AWS API call fails. If the call fails, records and returns a timeline event.
-    /// `caller` seeds the random draw, so simultaneous calls from different callers fail independently.
-    pub(crate) fn draw_aws_error(&mut self, now: SimTime, call: AwsCall, caller: u64) -> Option<Cause> {
+    /// `caller_id` seeds the random draw, so simultaneous calls from different callers fail independently.
+    pub(crate) fn draw_aws_error(&mut self, now: SimTime, call: AwsCall, caller_id: u64) -> Option<Cause> {
         let mut draw = None;
         let fails = |fault: &&ActiveFault| match (&fault.target, &fault.effect) {
             // An error rate of 1 is a complete outage, and is not handled here. Callers check for an outage with
@@ -53,7 +53,8 @@ impl World {
             (Target::AwsApi(service), &Effect::ErrorRate(error_rate @ ..1.0))
                 if call.required_services().contains(service) =>
             {
-                draw.get_or_insert_with(|| self.key.draw(AWS_ERROR_STREAM, caller, now.as_nanos())).chance(error_rate)
+                draw.get_or_insert_with(|| self.key.draw(AWS_ERROR_STREAM, caller_id, now.as_nanos()))
+                    .chance(error_rate)
             }
             _ => false,
         };

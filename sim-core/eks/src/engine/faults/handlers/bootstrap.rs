@@ -21,8 +21,8 @@ impl World {
         if self.cluster.is_micro_vm(node) {
             return false;
         }
-        let (site, generation) =
-            (self.node_network().origin_of(node).site, self.cluster.nodes[node.index()].generation());
+        let site = self.node_network().origin_of(node).site;
+        let generation = self.cluster.nodes[node.index()].generation();
         let acl = self.vpc.acl_denying_service(site, AwsService::Ec2);
         let Some((timeout, cause)) = acl.map(|acl| (acl.disruption.bootstrap_timeout, acl.cause)) else { return false };
         let deadline = *self.faults.bootstrap_deadlines.entry((node, generation)).or_insert(now + timeout);

@@ -77,11 +77,11 @@ impl World {
         now: SimTime,
         cause: Cause,
         kind: EventKind,
-        index: u32,
+        dedup_key: u32,
         zone: ZoneId,
         text: impl FnOnce() -> String,
     ) -> Cause {
-        let subject = InvolvedObjects::from(zone).with_dedup_key(u64::from(index));
+        let subject = InvolvedObjects::from(zone).with_dedup_key(u64::from(dedup_key));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text);
         self.faults.latest_cause_by_zone[zone.index()] = event;
         event
@@ -131,9 +131,10 @@ impl World {
             return;
         }
         let zone = self.api.servers[server.index()].zone;
-        let (name, generation) = (self.model.zone_name(zone), self.api.servers[server.index()].generation());
+        let name = self.model.zone_name(zone);
+        let crashed_generation = self.api.servers[server.index()].generation();
         let cause = self
-            .record_zone_event(now, cause, EventKind::ServerCrash, generation, zone, || {
+            .record_zone_event(now, cause, EventKind::ServerCrash, crashed_generation, zone, || {
                 format!("API server in {name} crashes")
             })
             .or(cause);
@@ -144,8 +145,8 @@ impl World {
         self.sync_api_server_enis(now, cause, calendar);
         let generation = self.api.servers[server.index()].generation();
         let draw = &mut self.key.draw(RESTART_DELAY_STREAM, u64::from(server.0), u64::from(generation));
-        let time = self.model.parameters.api_server.restart_time.duration(draw);
-        calendar.schedule(now + time, Event::Start(ControlPlaneProcess::ApiServer(server), generation));
+        let delay = self.model.parameters.api_server.restart_time.duration(draw);
+        calendar.schedule(now + delay, Event::Start(ControlPlaneProcess::ApiServer(server), generation));
     }
 
     /// Schedules the start of an API server or etcd member after a random startup delay.
@@ -156,6 +157,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let parameters = &self.model.parameters;
+        // The lowest bit of `entity` keeps the draws of API servers and etcd members apart.
         let (distribution, entity, generation) = match process_id {
             ControlPlaneProcess::ApiServer(server) => {
                 let generation = self.api.servers[server.index()].generation();
@@ -164,14 +166,15 @@ impl World {
             ControlPlaneProcess::EtcdMember(member)
                 if self.etcd.failures[member.index()] == Some(EtcdFailure::Frozen) =>
             {
+                // A frozen process only resumes, so it needs no time to start.
                 return calendar.schedule(now, Event::Start(process_id, self.etcd.raft.generation(member)));
             }
             ControlPlaneProcess::EtcdMember(member) => {
                 (&parameters.etcd.member_start_time, u64::from(member.0) << 1 | 1, self.etcd.raft.generation(member))
             }
         };
-        let time = distribution.duration(&mut self.key.draw(START_DELAY_STREAM, entity, u64::from(generation)));
-        calendar.schedule(now + time, Event::Start(process_id, generation));
+        let delay = distribution.duration(&mut self.key.draw(START_DELAY_STREAM, entity, u64::from(generation)));
+        calendar.schedule(now + delay, Event::Start(process_id, generation));
     }
 
     /// Starts an API server or etcd member, unless it has failed again or its zone has no power.
@@ -191,10 +194,13 @@ impl World {
                 let is_stale = self.api.fleet.at(server).role == ServerInstanceState::Gone
                     || process.generation() != generation
                     || process.is_up();
-                match self.zones.has_power(process.zone) {
-                    _ if is_stale => {}
-                    true => self.start_api_server(now, server, calendar),
-                    false => self.api.schedule_server_failure_detection(&self.model, self.key, now, server, calendar),
+                if is_stale {
+                    return;
+                }
+                if self.zones.has_power(process.zone) {
+                    self.start_api_server(now, server, calendar);
+                } else {
+                    self.api.schedule_server_failure_detection(&self.model, self.key, now, server, calendar);
                 }
             }
             ControlPlaneProcess::EtcdMember(member) => {
@@ -217,13 +223,14 @@ impl World {
         let name = self.model.zone_name(zone);
         let is_new_instance = self.api.fleet.at(server).role == ServerInstanceState::Launching;
         let status = if is_new_instance { "is launched and running" } else { "is responding again" };
-        let subject = u32::from(is_new_instance) * u32::from(server.0);
-        self.record_zone_event(now, cause, EventKind::ServerBack, subject, zone, || {
+        let dedup_key = if is_new_instance { u32::from(server.0) } else { 0 };
+        self.record_zone_event(now, cause, EventKind::ServerBack, dedup_key, zone, || {
             format!("API server in {name} {status}")
         });
         let is_reboot = self.api.servers[server.index()].is_silent();
-        let (etcd, zones, member_zones) = (&self.etcd.raft, &self.zones, &self.etcd.member_zones);
-        let is_serving = |member: MemberId| etcd.serves(member) && zones.reaches(zone, member_zones[member.index()]);
+        let is_serving = |member: MemberId| {
+            self.etcd.raft.serves(member) && self.zones.reaches(zone, self.etcd.member_zones[member.index()])
+        };
         self.api.servers[server.index()].start(is_serving);
         self.api.servers[server.index()].watch_cache.reset(now);
         if self.etcd.is_load_balanced() {

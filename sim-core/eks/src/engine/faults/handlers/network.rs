@@ -30,6 +30,8 @@ impl World {
         }
         self.mark_connections_on_failed_paths(now, fault.cause, calendar);
         self.resume_hanging_dials(now, calendar);
-        fault.nodes.keys().for_each(|node| self.sync_node_to_traffic(now, *node));
+        for &node in fault.nodes.keys() {
+            self.sync_node_to_traffic(now, node);
+        }
     }
 }

@@ -17,7 +17,8 @@ const CREDENTIALS_EXPIRY_STREAM: StreamId = StreamId::new("disturbance/expiry");
 
 impl World {
     pub(super) fn apply_node_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
-        let (nodes, cause): (Vec<NodeId>, _) = (fault.nodes.keys().copied().collect(), fault.cause);
+        let nodes: Vec<NodeId> = fault.nodes.keys().copied().collect();
+        let cause = fault.cause;
         if let (Target::Nodes(_), Effect::Stop) = (&fault.target, &fault.effect) {
             for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
                 self.stop_instances(now, zone, &nodes, cause, calendar);
@@ -54,9 +55,15 @@ impl World {
             (Target::Kubelets(_), _) => self.restart_stopped_kubelets(now, fault, cause, calendar),
             (_, Effect::Stop) => self.instance_timers().restart_instances(now, cause, nodes.collect(), calendar),
             (_, Effect::ShutDown) => {
-                nodes.for_each(|node| self.instance_timers().start_stopped_instance(now, node, cause, calendar))
+                for node in nodes {
+                    self.instance_timers().start_stopped_instance(now, node, cause, calendar);
+                }
             }
-            (_, Effect::Taint(taint)) => nodes.for_each(|node| self.remove_node_taint(now, node, taint, calendar)),
+            (_, Effect::Taint(taint)) => {
+                for node in nodes {
+                    self.remove_node_taint(now, node, taint, calendar);
+                }
+            }
             _ => {}
         }
     }
@@ -71,13 +78,8 @@ impl World {
 
     fn reboot_instance(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         self.stop_instance(now, node, cause, calendar);
-        self.handle_instance_event(
-            now,
-            node,
-            self.cluster.nodes[node.index()].generation(),
-            InstanceStep::PowerReturns,
-            calendar,
-        );
+        let generation = self.cluster.nodes[node.index()].generation();
+        self.handle_instance_event(now, node, generation, InstanceStep::PowerReturns, calendar);
     }
 
     /// Restarts the kubelets that a fault stopped. Skips a kubelet if its instance has stopped in the meantime, or if
@@ -98,23 +100,22 @@ impl World {
     /// Applies the active bootstrap faults to a new node that is about to reach `stage`. Returns whether the node's
     /// bootstrap has failed.
     pub(crate) fn apply_bootstrap_faults(&mut self, now: SimTime, node: NodeId, stage: StartupStage) -> bool {
-        let state = &self.cluster.nodes[node.index()];
-        let failure_of = |fault: &ActiveFault| match (&fault.effect, &stage) {
-            (Effect::NeverJoin, StartupStage::Registered) if self.fault_target_selector().selects_node(node, fault) => {
-                Some((fault.cause, EventKind::NodeNeverJoins, "instance boots but never joins the cluster"))
-            }
-            (Effect::NeverInitialise, StartupStage::Initialised)
-                if self.fault_target_selector().selects_node(node, fault) =>
-            {
-                Some((
-                    fault.cause,
+        let failure_of = |fault: &ActiveFault| {
+            let (kind, text) = match (&fault.effect, &stage) {
+                (Effect::NeverJoin, StartupStage::Registered) => {
+                    (EventKind::NodeNeverJoins, "instance boots but never joins the cluster")
+                }
+                (Effect::NeverInitialise, StartupStage::Initialised) => (
                     EventKind::NodeNeverInitialises,
                     "node joins but stays NotReady: its network plugin never becomes ready",
-                ))
-            }
-            _ => None,
+                ),
+                _ => return None,
+            };
+            self.fault_target_selector().selects_node(node, fault).then_some((fault.cause, kind, text))
         };
-        if let Some((cause, kind, text)) = self.faults.active().find_map(failure_of).filter(|_| !state.has_been_ready())
+        let failure = self.faults.active().find_map(failure_of);
+        if let Some((cause, kind, text)) = failure
+            && !self.cluster.nodes[node.index()].has_been_ready()
         {
             self.cluster.nodes[node.index()].story =
                 self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());

@@ -41,18 +41,16 @@ impl World {
         }
         let state = &self.cluster.pods[pod.index()];
         let server = self.traffic.server_of(state.deployment);
-        let retry_after = match server.and_then(|(traffic, index)| traffic.model.traffic.servers[index].readiness_probe)
+        let probe = server.and_then(|(traffic, index)| traffic.model.traffic.servers[index].readiness_probe);
+        let probe_delay = || self.faults.draw_probe_network_delay(&self.model, self.key, &self.cluster, now, pod);
+        let retry_after = if self.faults.is_pod_blocked_on_volume(&self.cluster, pod) {
+            self.model.parameters.volumes.stuck_retry
+        } else if let Some(probe) = probe
+            && probe_delay().is_none_or(|delay| delay > probe.timeout)
         {
-            _ if self.faults.is_pod_blocked_on_volume(&self.cluster, pod) => self.model.parameters.volumes.stuck_retry,
-            Some(probe)
-                if self
-                    .faults
-                    .draw_probe_network_delay(&self.model, self.key, &self.cluster, now, pod)
-                    .is_none_or(|delay| delay > probe.timeout) =>
-            {
-                probe.period
-            }
-            _ => return false,
+            probe.period
+        } else {
+            return false;
         };
         calendar.schedule(now + retry_after, Event::Pod(pod, state.generation(), PodStep::Ready));
         true

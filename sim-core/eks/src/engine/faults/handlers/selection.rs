@@ -23,8 +23,9 @@ impl World {
 
     /// Returns whether the run has what a fault needs to have any effect.
     pub(super) fn has_prerequisite(&self, prerequisite: Prerequisite<'_>) -> bool {
-        let (has_traffic, dns) = (self.traffic.is_any(), self.network.coredns.deployment().map(WorkloadId::index));
-        let (spec, map) = (Spec::of(&self.model), &self.model.objects.service_map);
+        let has_traffic = self.traffic.is_any();
+        let coredns = self.network.coredns.deployment().map(WorkloadId::index);
+        let spec = Spec::of(&self.model);
         match prerequisite {
             Prerequisite::None => true,
             Prerequisite::Requests | Prerequisite::LoadBalancer => has_traffic,
@@ -32,14 +33,14 @@ impl World {
             Prerequisite::StatedRequestsTo(workload) => {
                 self.model.traffic.servers.iter().any(|server| server.deployment == workload)
             }
-            Prerequisite::Packets => has_traffic || spec.pod_webhooks().next().is_some() || dns.is_some(),
+            Prerequisite::Packets => has_traffic || spec.pod_webhooks().next().is_some() || coredns.is_some(),
             Prerequisite::PacketsTo(workload) => {
                 self.model.receives_requests(workload)
                     || spec.pod_webhooks().any(|hook| hook.deployment == Some(workload))
-                    || dns == Some(workload)
+                    || coredns == Some(workload)
             }
             Prerequisite::Lookups => {
-                has_traffic || dns.is_some() || self.metrics.service_graph().graph().has_dns_clients()
+                has_traffic || coredns.is_some() || self.metrics.service_graph().graph().has_dns_clients()
             }
             Prerequisite::CpuUsage => self.cpu.as_ref().is_some_and(|cpu| cpu.has_cpu_usage()),
             Prerequisite::CpuUsageOrRequestsTo(workload) => {
@@ -48,7 +49,7 @@ impl World {
                     || self.model.pod_autoscalers().get(workload).is_some_and(Option::is_some)
             }
             Prerequisite::Launches => {
-                self.model.autoscaler.is_some() || self.model.creation.is_some() || has_active_step(spec)
+                self.model.autoscaler.is_some() || self.model.creation.is_some() || has_step_that_may_start_pods(spec)
             }
             Prerequisite::PodStarts => {
                 self.has_prerequisite(Prerequisite::Launches)
@@ -62,10 +63,10 @@ impl World {
             }
             Prerequisite::Volumes => spec.workloads().any(|workload| workload.has_zonal_volume()),
             Prerequisite::CallsTo(name) => {
-                map.calls.iter().any(|call| call.dependency.as_deref() == Some(name))
+                self.model.objects.service_map.calls.iter().any(|call| call.dependency.as_deref() == Some(name))
                     || self.model.sends_requests_to_dependency(name)
                     // Such an objective asks about the dependency itself.
-                    || self.model.objectives.iter().any(|it| is_about_dependencies(&it.measure))
+                    || self.model.objectives.iter().any(|objective| is_about_dependencies(&objective.measure))
             }
         }
     }
@@ -123,7 +124,7 @@ impl TargetSelector<'_> {
 }
 
 /// Returns whether some step does more than keep instances or pods from starting.
-fn has_active_step(spec: Spec<'_>) -> bool {
+fn has_step_that_may_start_pods(spec: Spec<'_>) -> bool {
     let only_blocks = |fault: Fault| {
         matches!(
             fault.properties().prerequisite,
@@ -131,6 +132,20 @@ fn has_active_step(spec: Spec<'_>) -> bool {
         )
     };
     spec.steps().any(|step| !step.fault().is_some_and(only_blocks))
+}
+
+/// Returns whether a missing prerequisite may merely be absent from the input, as requests and CPU usage often are.
+/// Otherwise the cluster really lacks what the fault acts on, and the fault is harmless.
+pub(super) fn may_be_unstated(prerequisite: Prerequisite<'_>) -> bool {
+    !matches!(
+        prerequisite,
+        Prerequisite::LoadBalancer
+            | Prerequisite::Volumes
+            | Prerequisite::CallsTo(_)
+            | Prerequisite::Launches
+            | Prerequisite::FargatePodStarts
+            | Prerequisite::PodStarts
+    )
 }
 
 /// Says why a fault has no effect without its prerequisite.
@@ -146,6 +161,8 @@ pub(super) fn describe_missing(prerequisite: Prerequisite<'_>) -> String {
     format!("fault has no effect: {reason}")
 }
 
+/// Selects an API server in `zone`, or else that of the kube-controller-manager leader. A reversible fault may select
+/// one that is down, in order to keep it down.
 fn select_target_api_server(
     api: &ApiLayer,
     faults: &Faults,

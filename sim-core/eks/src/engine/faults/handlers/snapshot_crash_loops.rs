@@ -23,13 +23,15 @@ impl World {
         if crashing.peek().is_none() {
             return;
         }
-        let name_of =
+        let with_name =
             |node| Some((model.objects.nodes[self.scheduler.index_in_cluster_dump(node)?].name.as_str(), node));
-        let nodes: BTreeMap<&str, NodeId> = (0..self.cluster.node_count()).map(NodeId).filter_map(name_of).collect();
-        let (index, now) = (model.label_index(), SimTime::ZERO);
+        let nodes_by_name: BTreeMap<&str, NodeId> =
+            (0..self.cluster.node_count()).map(NodeId).filter_map(with_name).collect();
+        let workloads_by_label = model.label_index();
+        let now = SimTime::ZERO;
         for observed in crashing {
-            let node = observed.node.as_deref().and_then(|name| nodes.get(name));
-            let (Some(node), Some(workload)) = (node, index.find(&observed.workload)) else { continue };
+            let node = observed.node.as_deref().and_then(|name| nodes_by_name.get(name));
+            let (Some(node), Some(workload)) = (node, workloads_by_label.find(&observed.workload)) else { continue };
             let mut pods = self.cluster.nodes[node.index()].pods().iter().copied();
             let is_match = |pod: &PodId| {
                 self.faults.affecting_pod(&self.cluster, *pod).next().is_none()

@@ -38,11 +38,12 @@ impl World {
             }
             StopMetric::Replicas => self.metrics.cluster().replica_availability(),
         };
-        match self.faults.stop_condition_alarms[index as usize]
-            .evaluate(self.faults.first_fault_at.and(value), condition)
-        {
-            true => self.abort_fault_injection(now, condition, calendar),
-            false => calendar.schedule(now + condition.period, Event::StopCondition(index)),
+        let has_fired = self.faults.has_any_fault_begun()
+            && self.faults.stop_condition_alarms[index as usize].evaluate(value, condition);
+        if has_fired {
+            self.abort_fault_injection(now, condition, calendar);
+        } else {
+            calendar.schedule(now + condition.period, Event::StopCondition(index));
         }
     }
 
@@ -54,14 +55,8 @@ impl World {
         if aborted_count > 0 {
             let text =
                 || format!("a stop condition ends {}: {}", counted(aborted_count, "fault"), condition.describe());
-            self.metrics.timeline.record(
-                now,
-                Weight::Turn,
-                self.faults.latest_cause,
-                EventKind::FaultStopped,
-                (),
-                text,
-            );
+            let cause = self.faults.latest_cause;
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::FaultStopped, (), text);
             self.metrics.cluster_mut().reload_fault_times(&self.model, &self.model.objects);
         }
         self.end_expired_faults(now, calendar);
@@ -78,7 +73,8 @@ impl Faults {
     ) -> Option<f64> {
         let flows = &traffic.stated.as_mut()?.simulation.at(now).flows()[..model.traffic.sources.len()];
         let windows = || flows.iter().flat_map(|flow| &flow.windows);
-        let [succeeded, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
+        let succeeded = windows().map(Counts::answered).sum();
+        let failed = windows().map(Counts::failed).sum();
         self.stop_condition_alarms[alarm].sample_success_rate(succeeded, failed)
     }
 }
