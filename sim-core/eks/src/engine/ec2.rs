@@ -13,13 +13,20 @@
 //! | Files | Contents |
 //! | --- | --- |
 //! | `state` | all groups and their updates, the launch rate limit and the Spot Instances at risk |
-//! | `auto_scaling_group` | a group's sizes, zone balance and pending retries |
+//! | `auto_scaling_group` | a group's sizes, the zone of the next launch or termination, and how much to rebalance |
 //! | `health_check` | a group's unhealthy instances, and the pace of their replacement |
-//! | `capacity` | whether a launch would succeed, and why not |
-//! | `group_members` | which instances are in service, and which to remove |
+//! | `capacity` | whether a launch succeeds: insufficient capacity, the vCPU quota, full subnets, mixed instances |
+//! | `group_members` | which instance a scale-in removes, and when node auto repair is suspended |
 //! | `boot` | boot times by AMI and instance family, and the termination delay |
-//! | `group_update` | the state of a managed node group update |
+//! | `group_update` | the surge and `maxUnavailable` of a managed node group update |
 //! | `api` | throttling of the VPC CNI's calls to EC2 |
+//! | `handlers/instance` | launch, boot, registration, Ready, and loss of power |
+//! | `handlers/auto_scaling_group` | reaching the desired size, launch retries, and the drain before a termination |
+//! | `handlers/group_update` | the phases of an update, `PodEvictionFailure` and `NodeCreationFailure` |
+//! | `handlers/health_check`, `handlers/node_repair` | when health checks and node auto repair replace an instance |
+//! | `handlers/rebalancing` | when `AZRebalance` starts, and what suspends it |
+//! | `handlers/spot` | rebalance recommendations and Spot interruption notices |
+//! | `handlers/stop_and_start` | `StopInstances` and `StartInstances` |
 //!
 //! Entry points: `handle_instance_event`, `reconcile_node_group`, `set_desired_size`, `request_instance`,
 //! `terminate_instance`, `stop_instance`, `on_node_registered`, `on_node_status_updated`, `start_spot_reclaim`,

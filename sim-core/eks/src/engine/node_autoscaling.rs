@@ -13,13 +13,17 @@
 //!
 //! | file | contents |
 //! | --- | --- |
+//! | `cluster_autoscaler` | its index of rules: expanders, backoff, `--scale-down-unneeded-time`, `safe-to-evict` |
+//! | `karpenter` | its index of rules: NodePools, consolidation, drift, disruption budgets, `expireAfter` |
 //! | `autoscaler` | the unschedulable pods, and the settings of each autoscaler |
-//! | `election` | the Leases and their candidates |
+//! | `election`, `lease_owner` | who may acquire a Lease, the renew deadline, and the controllers that have a Lease |
 //! | `requirements` | whether an autoscaler can have added nodes before the run |
-//! | `cluster_view` | the read-only queries that both autoscalers use |
-//! | `simulation` | moving pods off nodes temporarily, to test a removal |
-//! | `cluster_autoscaler`, `karpenter` | the state, decisions and handlers of each autoscaler |
-//! | `handlers` | tracking unschedulable pods, leader election, and the check that a leader can act |
+//! | `cluster_view` | the read-only queries that both autoscalers use, such as whether `do-not-disrupt` is active |
+//! | `instance_size` | the resources that count toward limits |
+//! | `simulation` | the cluster snapshot, in which pods and nodes are added and removed temporarily |
+//! | `handlers` | the start of the autoscalers, and the tracking of unschedulable pods |
+//! | `handlers/election` | Lease requests, and the exit of a leader that cannot renew |
+//! | `handlers/connectivity` | whether a leader can resolve names, and reach the API server and AWS |
 //!
 //! Entry points: `start_node_autoscalers`, `on_pod_unschedulable`, `on_unschedulable_pod_resolved`,
 //! `join_autoscaler_election`, `on_autoscaler_lease_timer`, `on_autoscaler_lease_response`, `on_node_uncordoned` and

@@ -34,7 +34,9 @@ impl Ec2Api {
             Ec2Action::CreateInterface => &mut self.create_interface_bucket,
         };
         let admitted = bucket.take(now).is_ok();
-        self.throttled += u64::from(!admitted);
+        if !admitted {
+            self.throttled += 1;
+        }
         admitted
     }
 

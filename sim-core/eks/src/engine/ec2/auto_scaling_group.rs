@@ -15,6 +15,9 @@ use crate::record::Balance;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 
+/// The smallest difference between the instance counts of two zones that moving an instance reduces.
+const MIN_ZONE_IMBALANCE: u32 = 2;
+
 /// The reason why node groups cannot add nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ScaleUpLimit {
@@ -115,7 +118,8 @@ impl NodeGroup {
 
     /// Sets the initial desired size when the group is created.
     pub fn set_initial_desired_size(&mut self, desired: u32, cause: Cause) {
-        (self.desired, self.story) = (desired, cause);
+        self.desired = desired;
+        self.story = cause;
     }
 
     /// Sets the desired size to 0 when the group is deleted.
@@ -125,8 +129,12 @@ impl NodeGroup {
 
     /// Marks the group as deleted, and sets its minimum, desired and maximum size to 0.
     pub(crate) fn delete(&mut self, drain_timeout: SimDuration, cause: Cause) {
-        (self.min, self.desired, self.max, self.rebalancing_surge) = (0, 0, 0, 0);
-        (self.deletion_drain_timeout, self.story) = (Some(drain_timeout), cause);
+        self.min = 0;
+        self.desired = 0;
+        self.max = 0;
+        self.rebalancing_surge = 0;
+        self.deletion_drain_timeout = Some(drain_timeout);
+        self.story = cause;
     }
 
     /// Returns the time limit for draining the nodes of a deleted group, or `None` if the group has not been deleted.
@@ -137,7 +145,9 @@ impl NodeGroup {
     /// Raises the desired and the maximum size by `extra` surge instances, for a rolling update or a Spot replacement.
     pub fn add_surge(&mut self, extra: u32, cause: Cause) {
         if self.deletion_drain_timeout.is_none() {
-            (self.desired, self.max, self.story) = (self.desired + extra, self.max + extra, cause);
+            self.desired += extra;
+            self.max += extra;
+            self.story = cause;
         }
     }
 
@@ -146,7 +156,10 @@ impl NodeGroup {
     /// so the desired size is not decremented.
     pub fn decrement_surge(&mut self, floor: u32, cause: Cause) {
         self.max = self.max.saturating_sub(1);
-        self.desired = if self.desired > floor { self.desired - 1 } else { self.desired }.min(self.max);
+        if self.desired > floor {
+            self.desired -= 1;
+        }
+        self.desired = self.desired.min(self.max);
         self.story = cause;
     }
 
@@ -158,7 +171,8 @@ impl NodeGroup {
 
     /// Sets the minimum and the maximum size. `None` keeps the current value.
     pub fn set_size_limits(&mut self, min: Option<u32>, max: Option<u32>) {
-        (self.min, self.max) = (min.unwrap_or(self.min), max.unwrap_or(self.max));
+        self.min = min.unwrap_or(self.min);
+        self.max = max.unwrap_or(self.max);
     }
 
     /// Returns the zone that the instance with index `number` gets when instances are spread over the zones
@@ -190,32 +204,38 @@ impl NodeGroup {
     /// Returns whether one zone has at least two instances fewer than another.
     pub fn is_uneven(&self) -> bool {
         let counts = || self.zones.iter().map(|entry| entry.instances);
-        counts().max() >= counts().min().map(|fewest| fewest + 2)
+        counts().max() >= counts().min().map(|fewest| fewest + MIN_ZONE_IMBALANCE)
     }
 
     /// Returns how many instances zone rebalancing should replace with instances in other zones. The result is limited,
     /// because the group may exceed its maximum size by only 10 % or one instance. Zones for which `lacks_capacity`
     /// returns `true` get no new instances.
     pub fn instances_to_rebalance(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> u32 {
-        let mut counts: Vec<(u32, bool)> =
-            self.zones.iter().map(|entry| (entry.instances, lacks_capacity(entry.zone))).collect();
+        struct Zone {
+            instances: u32,
+            can_launch: bool,
+        }
+        let zones = self.zones.iter();
+        let mut zones: Vec<Zone> =
+            zones.map(|it| Zone { instances: it.instances, can_launch: !lacks_capacity(it.zone) }).collect();
         let allowed_excess = (self.max + (self.max / 10).max(1)).saturating_sub(self.instance_count());
-        let move_one = |_: &u32| {
-            let to = (0..counts.len()).filter(|at| !counts[*at].1).min_by_key(|at| counts[*at].0);
-            let from = (0..counts.len()).max_by_key(|at| counts[*at].0);
-            let Some((from, to)) = from.zip(to).filter(|(from, to)| counts[*from].0 >= counts[*to].0 + 2) else {
-                return false;
-            };
-            counts[from].0 -= 1;
-            counts[to].0 += 1;
-            true
-        };
-        (0..allowed_excess).take_while(move_one).count() as u32
+        let mut moves = 0;
+        while moves < allowed_excess
+            && let Some(to) = (0..zones.len()).filter(|at| zones[*at].can_launch).min_by_key(|at| zones[*at].instances)
+            && let Some(from) = (0..zones.len()).max_by_key(|at| zones[*at].instances)
+            && zones[from].instances >= zones[to].instances + MIN_ZONE_IMBALANCE
+        {
+            zones[from].instances -= 1;
+            zones[to].instances += 1;
+            moves += 1;
+        }
+        moves
     }
 
     /// Starts zone rebalancing, which temporarily raises the group's size by `instances`.
     pub fn start_rebalancing(&mut self, instances: u32, cause: Cause) {
-        (self.rebalancing_surge, self.story) = (instances, cause);
+        self.rebalancing_surge = instances;
+        self.story = cause;
     }
 
     /// Returns the number of extra instances that the zone rebalancing in progress has added to the desired size.
@@ -232,9 +252,12 @@ impl NodeGroup {
     /// Records that a check of the zone balance is scheduled, and returns the number of checks scheduled so far.
     /// Returns `None` if a check is already pending.
     pub fn mark_rebalance_check_scheduled(&mut self) -> Option<u32> {
-        let was_scheduled = std::mem::replace(&mut self.is_rebalance_check_scheduled, true);
-        self.rebalance_check_count += u32::from(!was_scheduled);
-        (!was_scheduled).then_some(self.rebalance_check_count)
+        if self.is_rebalance_check_scheduled {
+            return None;
+        }
+        self.is_rebalance_check_scheduled = true;
+        self.rebalance_check_count += 1;
+        Some(self.rebalance_check_count)
     }
 
     /// Records that the scheduled check of the zone balance has run. Another check can then be scheduled.
@@ -288,8 +311,8 @@ impl NodeGroup {
         self.unreplaced_instance_causes.push_back(cause);
     }
 
-    /// Removes the oldest failure that [`NodeGroup::record_instance_loss`] has recorded, because a replacement instance is being
-    /// launched. Returns the failure's timeline event, or `None` if no instance needs a replacement.
+    /// Removes the oldest failure that [`NodeGroup::record_instance_loss`] has recorded, because a replacement instance
+    /// is being launched. Returns the failure's timeline event, or `None` if no instance needs a replacement.
     pub fn take_oldest_instance_loss(&mut self) -> Option<Cause> {
         self.unreplaced_instance_causes.pop_front()
     }

@@ -2,7 +2,8 @@
 
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
-use crate::engine::cluster::node::{Instance, Node};
+use crate::engine::cluster::node::Instance;
+use crate::engine::ec2::group_members::is_in_service;
 use crate::engine::ec2::state::Ec2;
 use crate::engine::faults::state::{ActiveFault, Faults};
 use crate::engine::metrics::timeline::Message;
@@ -52,9 +53,7 @@ impl Ec2Capacity<'_> {
     pub(super) fn first_available_offering(&self, group: GroupId, zone: ZoneId) -> Option<OfferingId> {
         let (cluster, config) = (&self.model.cluster, &self.model.cluster.node_groups[group.index()]);
         let needs_spot = config.mix.map(|mix| {
-            let is_in_service =
-                |node: &&Node| node.group == group && !node.is_cordoned() && node.instance() != Instance::Terminated;
-            let instances = self.cluster.nodes.iter().filter(is_in_service);
+            let instances = self.cluster.nodes.iter().filter(|node| node.group == group && is_in_service(node));
             let on_demand = instances.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
             on_demand >= mix.on_demand_of(self.ec2.node_groups[group.index()].instance_count() + 1)
         });
@@ -79,10 +78,12 @@ impl Ec2Capacity<'_> {
             .find(|(shortage, _)| zones.iter().any(|zone| shortage.matches_group_and_zone(group, *zone)));
         let power_loss = zones.iter().find_map(|zone| self.zones.power_off_since(*zone)).and_then(|(_, cause)| cause);
         let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
-        match shortage.filter(|_| !self.is_blocked_only_by_full_subnet(group, zones)) {
-            Some((_, cause)) => (cause.or(power_loss), "capacity"),
-            None if has_power => (power_loss, "free IP address"),
-            None => (power_loss, "capacity"),
+        match shortage {
+            Some((_, cause)) if !self.is_blocked_only_by_full_subnet(group, zones) => {
+                (cause.or(power_loss), "capacity")
+            }
+            _ if has_power => (power_loss, "free IP address"),
+            _ => (power_loss, "capacity"),
         }
     }
 
@@ -96,7 +97,8 @@ impl Ec2Capacity<'_> {
     /// Returns the zone that a managed node group avoids during a zonal shift. EKS also suspends the group's zone
     /// rebalancing during the shift.
     pub(super) fn zone_avoided_by_zonal_shift(&self, group: GroupId) -> Option<ZoneId> {
-        self.network.zonal_shift().away_from().filter(|_| self.model.cluster.node_groups[group.index()].managed)
+        let zone = self.network.zonal_shift().away_from()?;
+        self.model.cluster.node_groups[group.index()].managed.then_some(zone)
     }
 
     /// Returns whether a group's subnet in a zone has a free IP address. `group` is the index of a node group or of a

@@ -19,7 +19,6 @@ use sim_kernel::{Draw, SimDuration, SimTime};
 use sim_study::Metric;
 use std::collections::VecDeque;
 
-/// Millicores per vCPU.
 const MILLICORES_PER_VCPU: u64 = 1000;
 
 /// The Fargate profiles that select a workload's pods, and the size of those pods.
@@ -110,8 +109,8 @@ impl Fargate {
         let selection = |(planned, workload): (&crate::plan::PlannedWorkload, WorkloadSpec<'_>)| {
             let profiles = Some(plan.cluster.fargate_profiles_of(planned)).filter(|found| !found.is_empty())?;
             let is_supported = Platform::Fargate.refusal(spec, workload.index()).is_none();
-            let size = fargate_size(planned.requests, &plan.parameters.cost).filter(|_| is_supported);
-            Some(WorkloadFargateConfig { profiles, pod_size: size })
+            let pod_size = if is_supported { fargate_size(planned.requests, &plan.parameters.cost) } else { None };
+            Some(WorkloadFargateConfig { profiles, pod_size })
         };
         let profiles = plan.cluster.fargate_profiles.iter();
         let zones = profiles
@@ -203,7 +202,9 @@ impl Fargate {
         self.launch_queue.push_back((pod, now));
         let is_throttled = self.account_rate_limiter.tokens(now).min(self.cluster_rate_limiter.tokens(now))
             < self.launch_queue.len() as u64;
-        self.throttled_launch_count += u64::from(is_throttled);
+        if is_throttled {
+            self.throttled_launch_count += 1;
+        }
         is_throttled
     }
 
@@ -228,6 +229,7 @@ impl Fargate {
     /// Takes a token from both the account's and the cluster's rate limiter. If either has no token, returns the time
     /// at which to retry.
     fn take_launch_token(&mut self, now: SimTime) -> Result<(), SimTime> {
+        // Spend a token of the account only if the cluster has one too.
         if self.cluster_rate_limiter.tokens(now) > 0 {
             self.account_rate_limiter.take(now)?;
         }

@@ -22,7 +22,9 @@ impl FargatePatch {
     /// Starts patching. `zones` lists the micro-VMs by zone, omitting empty zones.
     pub fn start(&mut self, zones: Vec<Vec<NodeId>>, cause: Cause) {
         assert!(!self.is_under_way, "one patch at a time");
-        (self.remaining_zones, self.story, self.is_under_way) = (zones.into(), cause, true);
+        self.remaining_zones = zones.into();
+        self.story = cause;
+        self.is_under_way = true;
     }
 
     /// Returns whether patching is in progress.
@@ -51,10 +53,9 @@ impl FargatePatch {
     /// the current zone.
     pub fn forget_micro_vm(&mut self, node: NodeId) -> bool {
         let before = self.unpatched_in_current_zone.len();
-        self.remaining_zones
-            .iter_mut()
-            .chain([&mut self.unpatched_in_current_zone])
-            .for_each(|zone| zone.retain(|other| *other != node));
+        for zone in self.remaining_zones.iter_mut().chain([&mut self.unpatched_in_current_zone]) {
+            zone.retain(|other| *other != node);
+        }
         self.unpatched_in_current_zone.len() < before && self.unpatched_in_current_zone.is_empty()
     }
 

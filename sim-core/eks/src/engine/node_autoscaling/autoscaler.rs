@@ -159,6 +159,11 @@ impl NodeAutoscaler {
         self.lease_mut(Scaler::ClusterAutoscaler).acquire(now, pod);
     }
 
+    /// Adds a pod that has just failed to schedule, and for which no node has been requested yet.
+    pub(super) fn add_unschedulable_pod(&mut self, now: SimTime, pod: PodId) {
+        self.unschedulable.push((now, pod, false));
+    }
+
     /// Removes the bound and deleted pods from the list of unschedulable pods.
     pub(super) fn prune_unschedulable_pods(&mut self, pods: &Pods) {
         self.unschedulable.retain(|(_, pod, _)| {

@@ -13,14 +13,20 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `state`, `scan_loop` | the autoscaler's state and the timing of its scans |
-//! | `node_groups`, `group_state` | node readiness, upcoming nodes and backoff |
-//! | `scale_up`, `estimator`, `expander` | the scale-up decision, the nodes that a group would need, and the choice of group |
-//! | `limits` | the limits on the cluster's total nodes, cores and memory |
+//! | `state` | the autoscaler's state |
+//! | `scan_loop` | `--scan-interval` and frequent loops |
+//! | `node_groups` | node readiness, template nodes, and instances that never register |
+//! | `group_state` | upcoming nodes, backoff, `--max-node-provision-time`, `--max-total-unready-percentage` |
+//! | `scale_up` | the scale-up decision: `--new-pod-scale-up-delay`, expendable pods, balancing similar groups |
+//! | `estimator` | bin packing: how many nodes a group would need |
+//! | `expander` | `--expander`: `random`, `least-waste`, `least-nodes`, `most-pods` and `priority` |
+//! | `limits` | `--max-nodes-total`, `--cores-total` and `--memory-total` |
+//! | `scale_down_planner` | `--scale-down-unneeded-time`, `--scale-down-utilization-threshold`, which nodes go first |
+//! | `removal_simulator` | what blocks a drain: PodDisruptionBudgets, `safe-to-evict`, local storage, system pods |
+//! | `scale_down` | `--scale-down-delay-after-add` and the other cooldowns, and the removals in progress |
 //! | `initial_nodes` | the nodes that the autoscaler has added before a run starts |
-//! | `scale_down_planner`, `removal_simulator` | the scale-down decision, and the test whether a node's pods can move |
-//! | `scale_down` | unneeded nodes, cooldowns and removals in progress |
-//! | `handlers` | the main loop, AWS calls and node removal |
+//! | `handlers/scale_up` | the main loop (`RunOnce`), and the call to `SetDesiredCapacity` |
+//! | `handlers/scale_down` | taint, drain and termination: `--max-pod-eviction-time`, the longest grace period |
 //!
 //! Entry points: `handle_cluster_autoscaler_event`, `terminate_unneeded_node_if_drained`, `is_draining`,
 //! `limit_scale_down_grace_period` and `on_pod_deleted`.

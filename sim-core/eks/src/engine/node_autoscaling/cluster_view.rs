@@ -130,7 +130,10 @@ impl<'a> ClusterView<'a> {
     /// Pods that exist at the start of the run are assumed to be as old as the initial nodes (`fleet_age`).
     pub(super) fn do_not_disrupt_expiry(self, pod: PodId) -> Option<SimTime> {
         let rules = self.disruption_rules_of(pod);
-        let duration = rules.do_not_disrupt_for.filter(|_| !rules.do_not_disrupt)?;
+        if rules.do_not_disrupt {
+            return None;
+        }
+        let duration = rules.do_not_disrupt_for?;
         let started = self.cluster.pods[pod.index()].way.bound;
         let age = if started == SimTime::ZERO { self.model.parameters.karpenter.fleet_age } else { SimDuration::ZERO };
         Some(SimTime::from_nanos(started.as_nanos().saturating_add(duration.as_nanos() - age.min(duration).as_nanos())))
@@ -180,6 +183,7 @@ impl<'a> ClusterView<'a> {
         }
     }
 
+    /// Returns whether a node is an instance of an Auto Scaling group, and is not cordoned for removal.
     pub(crate) fn counts_toward_auto_scaling_group(self, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
         !self.cluster.is_micro_vm(node) && !state.is_cordoned() && !self.is_node_pool(state.group)

@@ -34,40 +34,44 @@ use crate::ids::{NodeId, PodId};
 use crate::objects::LeaseTiming;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The holder of a Lease, and when it last renewed the Lease.
-type LeaseRecord = Option<(PodId, SimTime)>;
+/// The contents of a Lease that has a holder (upstream: `LeaderElectionRecord`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct LeaseRecord {
+    holder: PodId,
+    renewed_at: SimTime,
+}
 
 /// The Lease of one autoscaler.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lease {
-    record: LeaseRecord,
+    record: Option<LeaseRecord>,
     /// Whether the autoscaler was unable to scale at its last attempt, for example because it had no working leader.
     pub(super) is_autoscaler_stalled: bool,
 }
 
 impl Lease {
     pub(super) fn holder(&self) -> Option<PodId> {
-        self.record.map(|(pod, _)| pod)
+        self.record.map(|record| record.holder)
     }
 
     pub(super) fn renew(&mut self, now: SimTime) {
-        if let Some((_, renewed)) = &mut self.record {
-            *renewed = now;
+        if let Some(record) = &mut self.record {
+            record.renewed_at = now;
         }
     }
 
     /// Returns whether the Lease has no holder, or was not renewed for `duration`.
     pub(super) fn is_vacant(&self, now: SimTime, duration: SimDuration) -> bool {
-        self.record.is_none_or(|(_, renewed)| now.saturating_since(renewed) >= duration)
+        self.record.is_none_or(|record| now.saturating_since(record.renewed_at) >= duration)
     }
 
     pub(super) fn acquire(&mut self, now: SimTime, pod: PodId) {
-        self.record = Some((pod, now));
+        self.record = Some(LeaseRecord { holder: pod, renewed_at: now });
     }
 
     /// Releases the Lease if `pod` holds it. A standby can then acquire the Lease at its next attempt.
     pub(super) fn release(&mut self, pod: PodId) {
-        self.record.take_if(|(holder, _)| *holder == pod);
+        self.record.take_if(|record| record.holder == pod);
     }
 }
 
@@ -79,7 +83,7 @@ pub(super) enum ElectionRole {
     /// The pod waits to acquire the Lease. `seen` is the Lease record that the pod last read, and `since` is the time
     /// at which it first read that record.
     Standby {
-        seen: LeaseRecord,
+        seen: Option<LeaseRecord>,
         since: SimTime,
     },
     /// The pod is the leader. During a renewal, `deadline` is the time by which the renewal must succeed.
@@ -113,11 +117,11 @@ impl LeaderCandidate {
     pub(super) fn new(
         owner: LeaseOwner,
         client: AutoscalerLeaseClient,
-        (pod, generation): (PodId, u32),
+        pod: PodId,
+        container_generation: u32,
         node: NodeId,
         connection: u32,
     ) -> Self {
-        let (role, last_attempt) = (ElectionRole::Starting, SimTime::ZERO);
         LeaderCandidate {
             owner,
             client,
@@ -125,9 +129,9 @@ impl LeaderCandidate {
             node,
             connection,
             request_count: 0,
-            container_generation: generation,
-            role,
-            last_attempt,
+            container_generation,
+            role: ElectionRole::Starting,
+            last_attempt: SimTime::ZERO,
             last_failure: None,
         }
     }
@@ -204,7 +208,7 @@ mod tests {
 
     fn candidate(scaler: Scaler, pod: u32, role: ElectionRole) -> LeaderCandidate {
         let client = AutoscalerLeaseClient::new(pod, scaler == Scaler::Karpenter, true);
-        LeaderCandidate { role, ..LeaderCandidate::new(scaler.into(), client, (PodId(pod), 0), NodeId(0), 0) }
+        LeaderCandidate { role, ..LeaderCandidate::new(scaler.into(), client, PodId(pod), 0, NodeId(0), 0) }
     }
 
     #[test]

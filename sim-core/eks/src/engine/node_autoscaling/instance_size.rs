@@ -3,6 +3,12 @@
 use crate::plan::{Offering, max_pods};
 use std::ops::{Add, Sub};
 
+/// The memory that the EKS AMIs reserve for the kubelet: a fixed amount, and an amount for each pod of `maxPods`.
+const KUBE_RESERVED_MIB: u64 = 255;
+const KUBE_RESERVED_MIB_PER_POD: u64 = 11;
+/// The kubelet's hard eviction threshold for `memory.available`.
+const EVICTION_THRESHOLD_MIB: u64 = 100;
+
 /// The total capacity of some instances, before the kubelet's reservations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct InstanceSize {
@@ -13,11 +19,11 @@ pub(crate) struct InstanceSize {
 }
 
 impl InstanceSize {
-    /// Returns the capacity of one instance. The memory is the allocatable memory plus the amount that the EKS AMIs
-    /// reserve: 255 MiB, 11 MiB per pod, and 100 MiB for the eviction threshold.
+    /// Returns the capacity of one instance. Its memory is the allocatable memory plus what the EKS AMIs reserve.
     pub(super) fn of(offering: &Offering) -> Self {
         let pods = max_pods(offering.max_enis, offering.ipv4_per_eni, 0, false, false);
-        let memory_mib = offering.allocatable.memory_mib + 355 + 11 * u64::from(pods);
+        let reserved_mib = KUBE_RESERVED_MIB + KUBE_RESERVED_MIB_PER_POD * u64::from(pods) + EVICTION_THRESHOLD_MIB;
+        let memory_mib = offering.allocatable.memory_mib + reserved_mib;
         InstanceSize { vcpus: offering.vcpu(), memory_mib, gpus: u64::from(offering.gpus), nodes: 1 }
     }
 

@@ -9,18 +9,26 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `state`, `unavailable_options` | the batch, the nodes being launched or removed, and what EC2 refused |
-//! | `node_pool`, `node_claim` | the instance types and zones that a NodePool can launch, and the choice among them |
-//! | `node_pools`, `option_set` | the launch options that suit each kind of pod, as sets that all runs share |
-//! | `scheduling` | the simulation that places pods on nodes and NodeClaims |
-//! | `provisioning` | the provisioning decision |
-//! | `disruption`, `consolidation` | the disruption decisions, and the scoring of consolidation |
+//! | `state` | the batching window, and the nodes being launched or removed |
+//! | `unavailable_options` | the offerings that are skipped after an insufficient capacity error |
+//! | `node_pool` | a NodePool's instance types, zones, `limits` and `minValues` |
+//! | `node_pools`, `option_set` | the order by `weight`, and the launch options that suit each kind of pod |
+//! | `node_claim` | the choice of instance type and zone, Spot before On-Demand, and Spot-to-Spot consolidation |
+//! | `provisioning` | which pods need a node, and which nodes are in flight |
+//! | `scheduling` | the simulation that places pods on nodes and NodeClaims, and relaxes their preferences |
+//! | `scheduling/topology` | topology spread and pod affinity |
+//! | `disruption` | emptiness, drift, consolidation, `consolidateAfter`, disruption budgets and `do-not-disrupt` |
+//! | `consolidation` | disruption costs, `pod-deletion-cost`, and the score of the `Balanced` policy |
 //! | `removal_simulator` | the simulation of node removals, which finds the replacement nodes |
 //! | `capacity_buffer` | placeholder pods for spare capacity |
-//! | `lifecycle` | expiration, registration timeouts and status checks |
-//! | `startup_taints` | the taints that a new node keeps until a DaemonSet removes them |
+//! | `lifecycle` | `expireAfter` of the initial nodes, and the registration timeout |
+//! | `startup_taints` | `startupTaints`, which a new node keeps until a DaemonSet removes them |
 //! | `initial_nodes` | the nodes that exist when a run starts |
-//! | `handlers` | timers, launches, drift, interruptions, status checks and termination |
+//! | `handlers` | timers, and the drain of expired nodes |
+//! | `handlers/provisioning` | `CreateFleet`, and the `replicas` of static NodePools |
+//! | `handlers/disruption`, `handlers/drift` | the order of disruption methods, validation, and drift from a new AMI |
+//! | `handlers/termination` | drains, `terminationGracePeriod` and node repair |
+//! | `handlers/interruption`, `handlers/instance_status` | the interruption queue, and failed EC2 status checks |
 //!
 //! Entry points: `handle_karpenter_event`, `trigger_provisioning`, `drain_karpenter_node`,
 //! `terminate_karpenter_node_if_drained`, `karpenter_removals`, `on_instance_stopped`,

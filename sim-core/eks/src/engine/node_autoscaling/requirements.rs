@@ -25,7 +25,7 @@ pub(super) fn unreachable_karpenter_startup_service(model: &Model, routes: SiteA
     let settings = &model.objects.node_autoscaling.karpenter;
     let lacks_eks = !settings.knows_cluster_endpoint && !routes.reaches(AwsService::Eks, true);
     let lacks_ssm = !settings.has_ssm_endpoint && !routes.internet && model.karpenter_resolves_amis();
-    [(lacks_eks, "eks"), (lacks_ssm, "ssm")].into_iter().find(|(lacks, _)| *lacks).map(|(_, service)| service)
+    if lacks_eks { Some("eks") } else { lacks_ssm.then_some("ssm") }
 }
 
 /// The inputs for deciding whether an autoscaler may add nodes to the initial cluster state.
@@ -44,9 +44,10 @@ impl AutoscalerRequirements<'_> {
     /// autoscaler is assumed to have worked.
     pub fn are_met(&self, scaler: Scaler, state: &InitialState) -> bool {
         let (model, cluster, fargate) = (self.model, &state.cluster, state.fargate.launcher());
-        let Some(workload) = scaler.workload(model).filter(|_| !model.cluster.has_only_node_pools()) else {
+        let Some(workload) = scaler.workload(model) else { return true };
+        if model.cluster.has_only_node_pools() {
             return true;
-        };
+        }
         let works_in = |group, zone| {
             let routes = self.vpc.access_of_nodes(model, group, zone);
             (routes.internet || !self.needs_internet[workload.index()])

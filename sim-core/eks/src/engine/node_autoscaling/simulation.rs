@@ -11,6 +11,11 @@ use crate::ids::NodeId;
 use crate::model::Model;
 use crate::plan::ZoneId;
 
+/// Indices into the scheduler's `ResourceAmounts`.
+pub(super) const CPU: usize = 0;
+pub(super) const MEMORY: usize = 1;
+pub(super) const GPU: usize = 2;
+
 /// A number of pods with identical scheduling requirements, like upstream's `PodEquivalenceGroup`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EquivalentPods {

@@ -73,7 +73,8 @@ impl World {
         state.set_size_limits(min, max);
         let before = state.desired_size();
         let desired = desired.unwrap_or(before);
-        if min.or(max).is_some() && state.min().max(desired).min(state.max()) == before {
+        let changes_only_limits = min.or(max).is_some() && state.min().max(desired).min(state.max()) == before;
+        if changes_only_limits {
             let text = || self.faults.step(step_index).description.clone();
             let involved = InvolvedObjects::from(group).with_dedup_key(u64::from(step_index));
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::GroupBounds, involved, text);
@@ -155,6 +156,7 @@ impl World {
             if let Err(at) = self.ec2.run_instances_limiter.take(now) {
                 return self.auto_scaling().retry_throttled_launch(now, group, at, calendar);
             }
+            // Each launch of each group gets its own draw, even at the same instant.
             let caller = u64::from(group.0) << 32 | u64::from(self.ec2.node_groups[group.index()].instance_count());
             if self.draw_aws_error(now, AwsCall::LaunchInstance, caller).is_some() {
                 return self.auto_scaling().retry_launch_after_api_error(now, group, calendar);
@@ -172,16 +174,12 @@ impl World {
         self.ec2.node_groups[group.index()].record_failed_launch(now);
         set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, Some(ScaleUpLimit::Capacity));
         if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
-            let name = &self.model.cluster.node_groups[group.index()].name;
-            let (cause, missing) =
-                self.ec2_capacity().explain_launch_failure(group, &self.model.cluster.node_groups[group.index()].zones);
+            let config = &self.model.cluster.node_groups[group.index()];
+            let name = &config.name;
+            let (cause, missing) = self.ec2_capacity().explain_launch_failure(group, &config.zones);
             let text =
                 format!("node group {name} cannot launch an instance and will retry: no {missing} in any of its zones");
-            let message = self.ec2_capacity().launch_failure_message(
-                group,
-                &self.model.cluster.node_groups[group.index()].zones,
-                text,
-            );
+            let message = self.ec2_capacity().launch_failure_message(group, &config.zones, text);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupNoCapacity, group, || message);
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
         }
@@ -290,13 +288,12 @@ impl World {
         should_drain: bool,
         calendar: &mut Calendar,
     ) {
-        let index = node.index();
         self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
-        self.cluster.nodes[index].cordon();
+        self.cluster.nodes[node.index()].cordon();
         self.scheduler.cache_mut().set_schedulable(node, false);
         self.instance_timers().schedule_drain_deadline(now + timeout, node, calendar);
         if should_drain {
-            for pod in self.cluster.nodes[index].pods().to_vec() {
+            for pod in self.cluster.nodes[node.index()].pods().to_vec() {
                 self.request_eviction(now, pod, calendar);
             }
             self.terminate_cordoned_node_if_drained(now, node, calendar);

@@ -74,11 +74,8 @@ impl World {
             (UpdateStep::Looks, Phase::Upgrade) => self.drain_next_old_nodes(now, update, calendar),
             (UpdateStep::Looks, Phase::ScaleDown) => self.remove_next_surge_instance(now, update, calendar),
             (UpdateStep::GivesUp, Phase::ScaleUp) => {
-                self.group_updates().fail(
-                    now,
-                    update,
-                    "NodeCreationFailure: new nodes did not join the cluster in every zone",
-                );
+                let reason = "NodeCreationFailure: new nodes did not join the cluster in every zone";
+                self.group_updates().fail(now, update, reason);
             }
             (UpdateStep::DrainLimit(node), _) if state.is_draining(node) => {
                 self.on_group_update_drain_timeout(now, update, node, calendar)
@@ -241,7 +238,8 @@ impl World {
         let cause = self.ec2.node_group_updates[usize::from(update)].story;
         self.ec2.node_groups[group.index()].decrement_surge(original_size, cause);
         let state = &mut self.ec2.node_group_updates[usize::from(update)];
-        (state.surplus, state.left) = (surplus - 1, Some(self.ec2.node_groups[group.index()].desired_size()));
+        state.surplus = surplus - 1;
+        state.left = Some(self.ec2.node_groups[group.index()].desired_size());
         self.reconcile_node_group(now, group, calendar);
         self.group_updates().schedule_poll(now, update, calendar);
     }

@@ -22,7 +22,7 @@ use crate::engine::world::World;
 use crate::fault::{LaunchFilter, Target};
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
-use crate::plan::{AmiFamily, ZoneId};
+use crate::plan::{AmiFamily, NodeGroup, ZoneId};
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Distribution, RunKey, SimTime, StreamId};
@@ -93,9 +93,12 @@ impl World {
                 self.boot_instance(now, node, calendar);
                 self.instance_timers().start_repair_timer(now, node, calendar);
             }
-            InstanceStep::KubeletStarts if self.apply_bootstrap_faults(now, node, StartupStage::Registered) => {}
-            InstanceStep::KubeletStarts if self.wait_for_ec2_in_bootstrap(now, node, calendar) => {}
             InstanceStep::KubeletStarts => {
+                if self.apply_bootstrap_faults(now, node, StartupStage::Registered)
+                    || self.wait_for_ec2_in_bootstrap(now, node, calendar)
+                {
+                    return;
+                }
                 let state = &mut self.cluster.nodes[node.index()];
                 state.mark_kubelet_running();
                 let (is_registered, cause) = (state.ready().is_some(), state.story);
@@ -134,15 +137,13 @@ impl World {
         self.node_startup().record_step(now, node, EventKind::InstanceBoots, "instance boots");
         let state = &self.cluster.nodes[node.index()];
         let (generation, group) = (state.generation(), self.model.cluster.node_groups.get(state.group.index()));
-        let has_windows =
-            group.is_some_and(|group| group.labels.get("kubernetes.io/os").is_some_and(|os| os == "windows"));
-        let ami =
-            if has_windows { AmiFamily::Windows } else { group.map_or_else(AmiFamily::default, |group| group.ami) };
         let family = self.model.cluster.offering(state.offering).label("karpenter.k8s.aws/instance-family");
         let mut draw = self.key.draw(BOOT_TIME_STREAM, u64::from(node.0), u64::from(generation));
-        let time = boot_time(&self.model.parameters.node_group, ami, &family.unwrap_or_default(), &mut draw);
-        let percent = self.model.objects.instances.auto_mode_boot_percent;
-        let time = if self.model.is_of_auto_mode(state.group) { time.scaled(f64::from(percent) / 100.0) } else { time };
+        let mut time =
+            boot_time(&self.model.parameters.node_group, ami_family_of(group), &family.unwrap_or_default(), &mut draw);
+        if self.model.is_of_auto_mode(state.group) {
+            time = time.scaled(f64::from(self.model.objects.instances.auto_mode_boot_percent) / 100.0);
+        }
         let delay = self.faults.added_delay(Target::InstanceLaunches(LaunchFilter::default()))
             + self.model.objects.instances.boot_delay(self.model.cluster.offering(state.offering));
         calendar.schedule(now + time + delay, Event::Instance(node, generation, InstanceStep::KubeletStarts));
@@ -169,8 +170,9 @@ impl World {
     /// Marks a node's network as ready if `pod` is the node's CNI pod. Call this when `pod` has started running.
     pub(crate) fn mark_network_ready_if_cni_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        let Some(node) = state.node.filter(|_| self.daemon_set_view().is_cni_pod(state)) else { return };
-        if self.cluster.nodes[node.index()].is_running() && !self.cluster.nodes[node.index()].has_network() {
+        let Some(node) = state.node else { return };
+        let host = &self.cluster.nodes[node.index()];
+        if self.daemon_set_view().is_cni_pod(state) && host.is_running() && !host.has_network() {
             self.on_node_network_ready(now, node, calendar);
         }
     }
@@ -436,9 +438,20 @@ impl NodeStartup<'_> {
     }
 }
 
+/// Returns the AMI family of a group's instances. The label `kubernetes.io/os: windows` overrides the configured one.
+fn ami_family_of(group: Option<&NodeGroup>) -> AmiFamily {
+    match group {
+        Some(group) if group.labels.get("kubernetes.io/os").is_some_and(|os| os == "windows") => AmiFamily::Windows,
+        Some(group) => group.ami,
+        None => AmiFamily::default(),
+    }
+}
+
 /// Records how long a new node took from its launch to a startup stage, such as registered or Ready.
 fn record_startup_latency(metrics: &mut Metrics, now: SimTime, node: &Node, stage: StartupStage) {
-    if let Some(launched) = node.launched.filter(|_| !node.has_been_ready()) {
+    if let Some(launched) = node.launched
+        && !node.has_been_ready()
+    {
         metrics.node_scaling_mut().on_node_reached_stage(now, launched, stage);
     }
 }

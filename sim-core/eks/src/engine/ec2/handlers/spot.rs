@@ -16,7 +16,7 @@ use crate::engine::event::steps::InstanceStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
-use crate::ids::{GroupId, NodeId};
+use crate::ids::NodeId;
 use crate::quantity::show_duration;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
@@ -27,12 +27,12 @@ impl World {
     /// notices immediately.
     pub(crate) fn start_spot_reclaim(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = fault.nodes.keys().copied().collect();
-        let (step, count, all) =
-            (fault.step_index, nodes.len(), self.fault_target_selector().candidate_node_count(fault));
+        let (step, count) = (fault.step_index, nodes.len());
+        let total = self.fault_target_selector().candidate_node_count(fault);
         if fault.ends_at.is_none() {
-            return self.send_interruption_notices(now, step, &nodes, all, calendar);
+            return self.send_interruption_notices(now, step, &nodes, total, calendar);
         }
-        let message = || format!("EC2 sends a rebalance recommendation for {count} of {all} Spot Instances");
+        let message = || format!("EC2 sends a rebalance recommendation for {count} of {total} Spot Instances");
         let cause = self.metrics.timeline.record(
             now,
             Weight::Turn,
@@ -79,7 +79,7 @@ impl World {
             let group = self.cluster.nodes[at_risk.node.index()].group;
             self.ec2.node_groups[group.index()].remove_spot_replacement_surge();
         }
-        let count = affected.len();
+        let total = affected.len();
         affected.retain(|at_risk| is_in_service(&self.cluster.nodes[at_risk.node.index()]));
         let nodes: Vec<NodeId> = affected.into_iter().map(|at_risk| at_risk.node).collect();
         if nodes.is_empty() {
@@ -87,9 +87,10 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, None, EventKind::SpotReplaced, u64::from(step), message);
             return;
         }
-        self.send_interruption_notices(now, step, &nodes, count, calendar);
+        self.send_interruption_notices(now, step, &nodes, total, calendar);
     }
 
+    /// Sends the notices of the scenario step `step`. The timeline reports `nodes` as a part of `total` instances.
     fn send_interruption_notices(
         &mut self,
         now: SimTime,
@@ -104,14 +105,15 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::SpotNotice, u64::from(step), message);
         for &node in nodes {
             let state = &mut self.cluster.nodes[node.index()];
-            (state.story, state.is_taken_back) = (cause, true);
+            state.story = cause;
+            state.is_taken_back = true;
             self.on_interruption_notice(now, node, calendar);
         }
     }
 
     fn on_interruption_notice(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
-        let (group, generation): (GroupId, u32) = (state.group, state.generation());
+        let (group, generation) = (state.group, state.generation());
         let notice = self.model.parameters.node_group.spot_notice;
         if self.model.cluster.node_groups[group.index()].managed {
             // EKS launches a replacement immediately.

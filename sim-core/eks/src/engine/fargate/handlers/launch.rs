@@ -63,7 +63,7 @@ impl World {
         self.fargate.launcher.reset_for_new_leader();
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             let state = &self.cluster.pods[pod.index()];
-            if state.object() != PodObjectState::Pending || !self.cluster.pods[pod.index()].has_fargate_profile() {
+            if state.object() != PodObjectState::Pending || !state.has_fargate_profile() {
                 continue;
             }
             match state.node {
@@ -97,7 +97,7 @@ impl World {
             FargateStep::Hears(pod) => self.fargate_queue().enqueue(now, pod),
             FargateStep::NodeReady(node) => return self.request_micro_vm_binding(now, node, calendar),
             FargateStep::Turn if self.fargate.launcher.alarm == Some(now) => self.fargate.launcher.alarm = None,
-            FargateStep::Turn => return,
+            FargateStep::Turn => return, // Another poll has replaced this one.
             FargateStep::TriesAgain => self.fargate.launcher.requeue_failed_launches(now),
         }
         self.launch_queued_micro_vms(now, calendar);
@@ -139,7 +139,8 @@ impl World {
         let has_capacity = |zone| {
             is_available && self.zones.has_power(zone) && self.ec2_capacity().has_free_ip_address(group.index(), zone)
         };
-        let Some(zone) = fargate.draw_zone(profile, &mut zone_draw, has_capacity).filter(|_| has_quota) else {
+        let zone = if has_quota { fargate.draw_zone(profile, &mut zone_draw, has_capacity) } else { None };
+        let Some(zone) = zone else {
             self.record_failed_fargate_launch(now, profile, has_quota, cause);
             if self.fargate.launcher.queue_launch_retry(pod) {
                 let retry_at = now + self.model.parameters.fargate.launch_retry;
@@ -158,6 +159,7 @@ impl World {
         self.controllers.on_node_added(zone);
         self.network.on_node_added();
         self.cluster.nodes[node.index()].mark_booting();
+        // The unpack rate is per vCPU.
         let mib_per_second = f64::from(self.model.objects.instances.fargate_unpack_rate) * size.milli_cpu as f64 / 1e3;
         self.kubelets.limit_image_unpacking(node, mib_per_second * crate::quantity::BYTES_PER_MIB);
         self.ipam().allocate_node_address(node);
@@ -257,9 +259,10 @@ impl World {
 
     /// Starts to bill a pod's micro-VM. Fargate bills from the start of the image pull.
     pub(crate) fn start_micro_vm_billing(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
-        let Some(size) = self.fargate.launcher.size_of(workload).filter(|_| self.cluster.is_micro_vm(node)) else {
+        let Some(size) = self.fargate.launcher.size_of(workload) else { return };
+        if !self.cluster.is_micro_vm(node) {
             return;
-        };
+        }
         let state = &self.cluster.nodes[node.index()];
         self.bill.start_instance_billing(now, node, state.offering, state.zone, false);
         self.bill.add_pod_requests(now, node, size.milli_cpu, size.memory_mib);
@@ -274,9 +277,12 @@ impl FargateQueue<'_> {
         if state.object() != PodObjectState::Pending || state.node.is_some() || state.is_gated {
             return;
         }
-        let is_new = !std::mem::replace(&mut state.is_unschedulable, true); // The pod has no node yet.
+        // A pod is queued again after a change of leader or the loss of its micro-VM, but is counted once.
+        if !state.is_unschedulable {
+            state.is_unschedulable = true;
+            self.fargate.launcher.waiting += 1;
+        }
         let (workload, cause) = (state.deployment, state.story);
-        self.fargate.launcher.waiting += u64::from(is_new);
         if self.fargate.launcher.size_of(workload).is_none()
             && let Some(need) = Platform::Fargate.refusal(Spec::of(self.model), workload.index())
         {
@@ -299,9 +305,10 @@ impl FargateQueue<'_> {
     /// Stops counting a pod as waiting for a micro-VM, because the pod is Ready or deleted.
     pub(crate) fn on_pod_ready_or_deleted(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
         let state = &mut self.cluster.pods[pod.index()];
-        if !std::mem::take(&mut state.is_unschedulable) {
+        if !state.is_unschedulable {
             return;
         }
+        state.is_unschedulable = false;
         let (elapsed, cause) = (now.saturating_since(state.created), state.story);
         let is_after_warm_up = state.created >= SimTime::ZERO + self.model.warm_up;
         let fargate = &mut self.fargate.launcher;

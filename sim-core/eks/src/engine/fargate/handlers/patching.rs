@@ -97,11 +97,9 @@ impl World {
 
     /// Deletes the pod on a micro-VM on the date that EKS announced, regardless of its PodDisruptionBudget.
     fn delete_unpatched_pod(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(pod) = self.fargate.launcher.pod_of(node).filter(|_| is_running_micro_vm(&self.cluster, node)) else {
-            return;
-        };
+        let Some(pod) = self.fargate.launcher.pod_of(node) else { return };
         let state = &self.cluster.pods[pod.index()];
-        if state.is_active() && !state.is_being_deleted {
+        if is_running_micro_vm(&self.cluster, node) && state.is_active() && !state.is_being_deleted {
             let cause = self.cluster.nodes[node.index()].story;
             let name = self.model.workload_name(state.deployment.index());
             let message = || format!("Fargate OS patching deletes {name} pod regardless of its PodDisruptionBudget");

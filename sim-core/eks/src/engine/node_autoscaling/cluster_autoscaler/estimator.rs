@@ -64,15 +64,19 @@ pub(super) fn estimate_scale_up(
             + memory_mib as f64 / allocatable.memory_mib.max(1) as f64
     };
     pods.compact_sort_by(|a, b| size(b).total_cmp(&size(a)));
-    let nodes = snapshot.simulate_and_revert(|snapshot| {
+    let node_count = snapshot.simulate_and_revert(|snapshot| {
         let mut packer = BinPacker { template, max_nodes, nodes: NodeList::default(), used_nodes: 0, empty_node: None };
-        for pods in &mut pods {
+        for equivalent in &mut pods {
             let mut cursor = FirstFitCursor::default();
-            pods.count = (0..pods.count).take_while(|_| packer.place_pod(snapshot, pods, &mut cursor)).count() as u32;
+            let mut placed = 0;
+            while placed < equivalent.count && packer.place_pod(snapshot, equivalent, &mut cursor) {
+                placed += 1;
+            }
+            equivalent.count = placed;
         }
         packer.used_nodes
     });
-    (nodes > 0).then_some(ScaleUpEstimate { template, node_count: nodes, pods })
+    (node_count > 0).then_some(ScaleUpEstimate { template, node_count, pods })
 }
 
 /// The simulated new nodes onto which the estimator packs pods.
@@ -97,7 +101,10 @@ impl BinPacker {
         loop {
             if let Some(node) = snapshot.placement_mut().first_fit(pods.key, pods.volume_zone, &self.nodes, cursor) {
                 snapshot.placement_mut().simulate_binding(pods.key, node);
-                self.used_nodes += u32::from(self.empty_node.take_if(|empty| *empty == node).is_some());
+                if self.empty_node == Some(node) {
+                    self.empty_node = None;
+                    self.used_nodes += 1;
+                }
                 return true;
             }
             // If the pod does not fit on an empty node, a second empty node will not help. This happens, for example,

@@ -6,7 +6,7 @@ use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::cluster_autoscaler::estimator::ScaleUpEstimate;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
-use crate::engine::node_autoscaling::simulation::count_pods;
+use crate::engine::node_autoscaling::simulation::{CPU, MEMORY, count_pods};
 use crate::objects::ExpanderKind;
 use crate::plan::AutoscalerKind;
 use sim_kernel::Draw;
@@ -23,8 +23,8 @@ pub(super) fn choose_best_estimate(
     else {
         return None;
     };
-    let (single, chain) =
-        ([ExpanderKind::from(*expander)], &view.model.objects.node_autoscaling.cluster_autoscaler.expanders);
+    let single = [ExpanderKind::from(*expander)];
+    let chain = &view.model.objects.node_autoscaling.cluster_autoscaler.expanders;
     for expander in if chain.is_empty() { &single[..] } else { chain } {
         let score = |estimate: &ScaleUpEstimate| match expander {
             ExpanderKind::Random => draw.uniform(),
@@ -53,5 +53,5 @@ fn wasted_resource_fraction(view: ClusterView<'_>, estimate: &ScaleUpEstimate) -
             .map(|pods| view.scheduler.cache().requests_of(pods.key.workload)[resource] as f64 * f64::from(pods.count));
         1.0 - requests.sum::<f64>() / (capacity.max(1) as f64 * f64::from(estimate.node_count))
     };
-    unrequested(0, size.vcpus * 1000) + unrequested(1, size.memory_mib)
+    unrequested(CPU, size.vcpus * 1000) + unrequested(MEMORY, size.memory_mib)
 }

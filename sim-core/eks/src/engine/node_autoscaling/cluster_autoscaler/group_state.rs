@@ -46,11 +46,25 @@ pub struct Upcoming {
     pub phantoms: u32,
 }
 
+/// The nodes that were requested and have not arrived yet (upstream: `ScaleUpRequest`).
+#[derive(Clone, Copy, Debug)]
+struct ScaleUpRequest {
+    /// The time of the latest request, from which `--max-node-provision-time` counts.
+    requested_at: SimTime,
+    nodes: u32,
+}
+
+impl ScaleUpRequest {
+    /// Returns what is left of the request after `failed` of its nodes have failed, if anything.
+    fn without(self, failed: u32) -> Option<Self> {
+        (self.nodes > failed).then(|| ScaleUpRequest { nodes: self.nodes - failed, ..self })
+    }
+}
+
 /// The scale-up and backoff state of one node group.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GroupGrowth {
-    /// The pending scale-up request: the time of the request and the number of nodes requested.
-    pending_scale_up: Option<(SimTime, u32)>,
+    pending_scale_up: Option<ScaleUpRequest>,
     /// The time when the autoscaler last set the group's desired size.
     last_resized_at: Option<SimTime>,
     /// The number of failed launches when the autoscaler last refreshed its cache of Auto Scaling groups.
@@ -63,8 +77,12 @@ pub struct GroupGrowth {
 impl GroupGrowth {
     /// Records a request to add `nodes` nodes.
     pub fn register_scale_up(&mut self, now: SimTime, nodes: u32) {
-        let pending = self.pending_scale_up.map_or(0, |(_, nodes)| nodes);
-        (self.pending_scale_up, self.last_resized_at) = (Some((now, pending + nodes)), Some(now));
+        self.pending_scale_up = Some(ScaleUpRequest { requested_at: now, nodes: self.requested_nodes() + nodes });
+        self.last_resized_at = Some(now);
+    }
+
+    fn requested_nodes(&self) -> u32 {
+        self.pending_scale_up.map_or(0, |request| request.nodes)
     }
 
     pub(super) fn last_resized_at(&self) -> Option<SimTime> {
@@ -84,10 +102,13 @@ impl GroupGrowth {
     ) -> bool {
         let has_failed = failed_launch.is_some() && failed_launch >= self.last_resized_at;
         let failed_launches = if has_failed { missing } else { 0 };
-        let new_failures =
-            failed_launches.saturating_sub(std::mem::replace(&mut self.failed_launches, failed_launches));
-        let Some((since, nodes)) = self.pending_scale_up.filter(|_| new_failures > 0) else { return false };
-        self.pending_scale_up = (nodes > new_failures).then(|| (since, nodes - new_failures));
+        let new_failures = failed_launches.saturating_sub(self.failed_launches);
+        self.failed_launches = failed_launches;
+        if new_failures == 0 {
+            return false;
+        }
+        let Some(request) = self.pending_scale_up else { return false };
+        self.pending_scale_up = request.without(new_failures);
         self.start_backoff(now, parameters);
         true
     }
@@ -99,7 +120,8 @@ impl GroupGrowth {
 
     /// Records that the desired size was decreased to the number of existing instances.
     pub fn record_desired_size_decrease(&mut self, now: SimTime) {
-        (self.failed_launches, self.last_resized_at) = (0, Some(now));
+        self.failed_launches = 0;
+        self.last_resized_at = Some(now);
     }
 
     /// Updates the pending scale-up from a scan's node counts. Returns whether the scale-up timed out. A timeout starts
@@ -114,8 +136,9 @@ impl GroupGrowth {
         if desired <= readiness.ready + readiness.unready {
             self.pending_scale_up = None;
         }
-        let has_timed_out =
-            self.pending_scale_up.is_some_and(|(since, _)| now >= since + parameters.max_node_provision_time);
+        let has_timed_out = self
+            .pending_scale_up
+            .is_some_and(|request| now >= request.requested_at + parameters.max_node_provision_time);
         if has_timed_out {
             self.pending_scale_up = None;
             self.start_backoff(now, parameters);
@@ -125,8 +148,7 @@ impl GroupGrowth {
 
     /// Records the termination of an instance that never registered, and starts a backoff.
     pub fn record_unregistered_instance_removal(&mut self, now: SimTime, parameters: &ClusterAutoscalerParameters) {
-        self.pending_scale_up =
-            self.pending_scale_up.filter(|(_, nodes)| *nodes > 1).map(|(since, nodes)| (since, nodes - 1));
+        self.pending_scale_up = self.pending_scale_up.and_then(|request| request.without(1));
         self.start_backoff(now, parameters);
     }
 
@@ -151,13 +173,12 @@ impl GroupGrowth {
         desired: u32,
         parameters: &ClusterAutoscalerParameters,
     ) -> bool {
-        let requested = self.pending_scale_up.map_or(0, |(_, nodes)| nodes);
-        let expected = desired.saturating_sub(readiness.long_unregistered + requested);
-        let is_healthy = match *readiness == Readiness::default() {
+        let expected = desired.saturating_sub(readiness.long_unregistered + self.requested_nodes());
+        let is_group_healthy = match *readiness == Readiness::default() {
             true => expected == 0,
             false => is_healthy(parameters, readiness.nodes(), expected.saturating_sub(readiness.ready)),
         };
-        is_healthy && !self.is_in_backoff(now)
+        is_group_healthy && !self.is_in_backoff(now)
     }
 
     pub(super) fn is_in_backoff(&self, now: SimTime) -> bool {
@@ -173,7 +194,8 @@ impl GroupGrowth {
             (false, true) => self.backoff_duration,
             (false, false) => (self.backoff_duration * 2).min(parameters.max_backoff),
         };
-        (self.last_failed_at, self.backoff_until) = (Some(now), Some(now + self.backoff_duration));
+        self.last_failed_at = Some(now);
+        self.backoff_until = Some(now + self.backoff_duration);
     }
 }
 

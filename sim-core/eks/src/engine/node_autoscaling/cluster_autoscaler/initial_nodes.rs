@@ -3,7 +3,9 @@
 use crate::engine::cluster::initial_state::{CanJoinFn, InitialState};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::is_autoscaled;
-use crate::engine::node_autoscaling::cluster_autoscaler::scale_up::{ScaleUpDecision, choose_scale_up, is_expendable};
+use crate::engine::node_autoscaling::cluster_autoscaler::scale_up::{
+    GroupIncrease, ScaleUpDecision, choose_scale_up, is_expendable,
+};
 use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods};
 use crate::model::Model;
@@ -48,12 +50,12 @@ impl InitialState {
                 is_autoscaled(snapshot.view(), group) && can_grow[group]
             });
             match choose_scale_up(&mut snapshot, &templates, &pending, &mut draw) {
-                ScaleUpDecision::Expand { nodes, .. } => Some(nodes),
+                ScaleUpDecision::Expand { increases, .. } => Some(increases),
                 _ => None,
             }
         });
-        for &(group, nodes) in scale_up.iter().flatten() {
-            self.ec2.set_desired_size(group, self.ec2.node_groups()[group.index()].desired_size() + nodes);
+        for &GroupIncrease { group, added } in scale_up.iter().flatten() {
+            self.ec2.set_desired_size(group, self.ec2.node_groups()[group.index()].desired_size() + added);
             self.fill_initial_node_group(model, group, can_join);
             // The autoscaler cancels its request for the nodes that got no IP address.
             self.ec2.set_desired_size(group, self.ec2.node_groups()[group.index()].instance_count());

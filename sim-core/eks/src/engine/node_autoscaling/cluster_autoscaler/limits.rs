@@ -18,8 +18,10 @@ pub(super) fn max_new_nodes_within_limits(view: ClusterView<'_>, size: InstanceS
     }
     let mut total = total_instance_capacity(view, |_| true);
     for (group, config) in view.ec2.node_groups().iter().zip(&view.model.cluster.node_groups) {
-        (group.instance_count()..group.desired_size())
-            .for_each(|_| total = total + InstanceSize::of(config.preferred()));
+        // The instances that are requested but not launched yet count too.
+        for _ in group.instance_count()..group.desired_size() {
+            total = total + InstanceSize::of(config.preferred());
+        }
     }
     let fitting = |max: u64, used: u64, each: u64| max.saturating_sub(used) / each.max(1);
     let by_cores = flags.cores_total.map(|[_, max]| fitting(max, total.vcpus, size.vcpus));

@@ -50,13 +50,15 @@ impl ClusterAutoscaler {
             let state = &view.ec2.node_groups()[group.index()];
             let missing = state.desired_size().saturating_sub(state.instance_count());
             let growth = &mut self.groups[group.index()];
-            // The refresh that follows a canceled launch comes too early for the next group, which then takes an interval.
+            // A failed launch appears in the scaling activities some time after the resize. The refresh that follows a
+            // canceled launch comes too early for the next group, whose failure is then seen an interval later.
             let is_listed = growth.last_resized_at().is_none_or(|resized| {
                 let [shortest, longest] = ACTIVITY_DELAY;
                 let mut draw = key.draw(ACTIVITY_DELAY_STREAM, group.0.into(), resized.as_nanos());
                 now >= resized + shortest + draw.part_of(longest - shortest)
             });
-            growth.update_from_scaling_activities(now, missing, state.failed_launch().filter(|_| is_listed), parameters)
+            let failed_launch = if is_listed { state.failed_launch() } else { None };
+            growth.update_from_scaling_activities(now, missing, failed_launch, parameters)
         });
         failed
     }
@@ -104,9 +106,10 @@ impl ClusterAutoscaler {
     pub(super) fn choose_template_nodes(&mut self, view: ClusterView<'_>, draw: &mut Draw) -> Vec<TemplateNode> {
         let mut nodes_seen = vec![0; self.template_nodes_by_group.len()];
         for node in view.cluster.nodes.iter().filter(|node| node.is_schedulable()) {
-            let Some(nodes_seen) = nodes_seen.get_mut(node.group.index()) else { continue };
-            *nodes_seen += 1;
-            if draw.below(*nodes_seen) == 0 {
+            let Some(count) = nodes_seen.get_mut(node.group.index()) else { continue };
+            *count += 1;
+            // Reservoir sampling: each node of the group is equally likely to remain the template.
+            if draw.below(*count) == 0 {
                 self.template_nodes_by_group[node.group.index()] = Some(TemplateNode::copy_of(node));
             }
         }
@@ -158,9 +161,9 @@ impl ClusterAutoscaler {
         readiness: &[Readiness],
     ) -> Upcoming {
         let (minor, desired) = (view.model.cluster.version.minor, view.ec2.node_groups()[group].desired_size());
-        let skips =
+        let skips_failed_launches =
             view.model.parameters.cluster_autoscaler.skips_refused.holds(minor, FIRST_MINOR_IGNORING_FAILED_LAUNCHES);
-        self.groups[group].upcoming(now, &readiness[group], desired, skips)
+        self.groups[group].upcoming(now, &readiness[group], desired, skips_failed_launches)
     }
 }
 
@@ -224,7 +227,8 @@ pub(super) fn is_starting(view: ClusterView<'_>, now: SimTime, node: &Node) -> b
 fn is_past_provision_time(view: ClusterView<'_>, now: SimTime, node: &Node) -> bool {
     let launched = node.launched.unwrap_or(SimTime::ZERO);
     let is_old = now >= launched + view.model.parameters.cluster_autoscaler.max_node_provision_time;
-    node.has_been_ready() && node.launched.is_none() || is_old && node.instance() != Instance::Ordered
+    let predates_run = node.has_been_ready() && node.launched.is_none();
+    predates_run || (is_old && node.instance() != Instance::Ordered)
 }
 
 /// Returns the instances of autoscaled groups that did not register in time.
@@ -234,10 +238,5 @@ pub(super) fn long_unregistered_nodes(view: ClusterView<'_>, now: SimTime) -> Ve
         let exists = node.instance() != Instance::Terminated && !node.is_cordoned();
         is_managed && exists && node.ready().is_none() && is_past_provision_time(view, now, node)
     };
-    (0..)
-        .map(NodeId)
-        .zip(&view.cluster.nodes)
-        .filter(|(_, node)| is_long_unregistered(node))
-        .map(|(id, _)| id)
-        .collect()
+    view.nodes().filter(|(_, node)| is_long_unregistered(node)).map(|(id, _)| id).collect()
 }

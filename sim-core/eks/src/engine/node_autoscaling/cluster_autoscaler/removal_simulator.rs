@@ -41,7 +41,9 @@ impl<'a, 'c> RemovalSimulator<'a, 'c> {
     /// Moves the remaining pods of nodes whose removal has already started. Later removals then cannot count on the
     /// capacity that these pods need (upstream: `currentlyDrainedNodesPodListProcessor`).
     pub(super) fn finish_drains(&mut self, nodes: &[NodeId]) {
-        nodes.iter().for_each(|node| self.snapshot.placement_mut().simulate_cordon(*node));
+        for &node in nodes {
+            self.snapshot.placement_mut().simulate_cordon(node);
+        }
         for &node in nodes {
             let pods = self.pods_to_move(node);
             self.try_move_pods(node, &pods);

@@ -3,6 +3,7 @@
 //! Source: `kubernetes/autoscaler cluster-autoscaler/FAQ.md`, "How does scale-down work?".
 
 use crate::cause::Cause;
+use crate::engine::node_autoscaling::simulation::{CPU, GPU, MEMORY};
 use crate::engine::scheduler::preemption::ResourceAmounts;
 use crate::ids::{GroupId, NodeId};
 use crate::parameters::ClusterAutoscalerParameters;
@@ -12,7 +13,7 @@ use sim_kernel::{SimDuration, SimTime};
 /// GPUs. Other nodes are measured by CPU or memory, whichever fraction is higher.
 pub fn utilisation(capacity: ResourceAmounts, free: ResourceAmounts) -> f64 {
     let fraction = |kind: usize| (capacity[kind] - free[kind]) as f64 / capacity[kind].max(1) as f64;
-    if capacity[2] > 0 { fraction(2) } else { fraction(0).max(fraction(1)) }
+    if capacity[GPU] > 0 { fraction(GPU) } else { fraction(CPU).max(fraction(MEMORY)) }
 }
 
 /// The scale-down state of one node.
@@ -141,8 +142,7 @@ impl ScaleDown {
 
     /// Starts the removal of a node.
     pub fn start_removal(&mut self, now: SimTime, node: NodeId, group: GroupId, is_empty: bool) {
-        let (phase, drains_since) = (Phase::Tainted, now);
-        self.removals.push(Removal { node, group, is_empty, phase, drains_since });
+        self.removals.push(Removal { node, group, is_empty, phase: Phase::Tainted, drains_since: now });
     }
 
     /// Ends the removal of a node after its instance was terminated, whether by the autoscaler or by something else.

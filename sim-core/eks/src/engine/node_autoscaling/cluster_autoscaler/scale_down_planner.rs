@@ -22,6 +22,14 @@ pub(crate) struct UnneededNode {
     pub(super) is_empty: bool,
 }
 
+/// The kinds of scale-down candidates, in the order in which their removals are simulated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum CandidateRank {
+    Empty,
+    AlreadyUnneeded,
+    Other,
+}
+
 /// The nodes that are due for removal.
 pub(crate) struct ScaleDownPlan {
     /// The nodes, in the order in which their removal is attempted. Empty nodes come first.
@@ -95,14 +103,17 @@ impl ClusterAutoscaler {
             }
             let mut simulator = RemovalSimulator::new(snapshot, pdbs, now);
             simulator.finish_drains(&self.scale_in.removals().iter().map(|removal| removal.node).collect::<Vec<_>>());
-            let (mut unneeded, mut non_empty_checked) = (Vec::new(), 0);
+            let (mut unneeded, mut non_empty_checked) = (Vec::new(), 0_u64);
             for (rank, node) in eligible {
-                non_empty_checked += u64::from(rank > 0);
+                let is_empty = rank == CandidateRank::Empty;
+                if !is_empty {
+                    non_empty_checked += 1;
+                }
                 if non_empty_checked > parameters.scale_down_non_empty_candidates {
                     break;
                 }
                 match simulator.try_remove_node(node) {
-                    true => unneeded.push(UnneededNode { node, is_empty: rank == 0 }),
+                    true => unneeded.push(UnneededNode { node, is_empty }),
                     false => self.scale_in.mark_unremovable(node, now + parameters.unremovable_node_recheck),
                 }
             }
@@ -110,22 +121,20 @@ impl ClusterAutoscaler {
         })
     }
 
-    /// Returns the nodes that are eligible for scale-down, each with a rank. Empty nodes have rank 0, nodes that were
-    /// already unneeded have rank 1, and the rest have rank 2. The result is sorted by rank, which is the order in
-    /// which removals are simulated.
-    fn ranked_scale_down_candidates(&self, view: ClusterView<'_>, now: SimTime) -> Vec<(u8, NodeId)> {
+    /// Returns the eligible nodes within `--scale-down-utilization-threshold`, sorted by rank.
+    fn ranked_scale_down_candidates(&self, view: ClusterView<'_>, now: SimTime) -> Vec<(CandidateRank, NodeId)> {
         let threshold = view.model.parameters.cluster_autoscaler.scale_down_utilization_threshold;
         let scale_in = &self.scale_in;
-        let mut eligible: Vec<(u8, NodeId)> = view
+        let mut eligible: Vec<(CandidateRank, NodeId)> = view
             .nodes()
             .filter(|(id, node)| {
                 self.is_eligible_for_scale_down(view, *id, node) && scale_in.is_due_for_recheck(now, *id)
             })
             .filter(|(id, _)| node_utilization(view, now, *id) <= threshold)
             .map(|(id, _)| match (is_node_empty(view, now, id), scale_in.unneeded_since(id)) {
-                (true, _) => (0, id),
-                (false, Some(_)) => (1, id),
-                (false, None) => (2, id),
+                (true, _) => (CandidateRank::Empty, id),
+                (false, Some(_)) => (CandidateRank::AlreadyUnneeded, id),
+                (false, None) => (CandidateRank::Other, id),
             })
             .collect();
         eligible.sort_unstable();
@@ -174,7 +183,9 @@ fn node_utilization(view: ClusterView<'_>, now: SimTime, node: NodeId) -> f64 {
     let pods = if state.ready() == Some(Ready::True) { &[] } else { state.pods() };
     for pod in pods.iter().map(|pod| &view.cluster.pods[pod.index()]).filter(|pod| is_long_terminating(view, now, pod))
     {
-        free.iter_mut().zip(placement.requests_of(pod.deployment)).for_each(|(free, request)| *free += request);
+        for (amount, request) in free.iter_mut().zip(placement.requests_of(pod.deployment)) {
+            *amount += request;
+        }
     }
     let mut capacity = placement.capacity_of(node);
     if view.model.objects.node_autoscaling.cluster_autoscaler.ignores_daemon_set_utilization {
@@ -182,10 +193,9 @@ fn node_utilization(view: ClusterView<'_>, now: SimTime, node: NodeId) -> f64 {
         // allocatable resources too.
         let pods = state.pods().iter().map(|pod| &view.cluster.pods[pod.index()]);
         for pod in pods.filter(|pod| pod.is_daemon() && !is_expendable(view, pod.deployment)) {
-            capacity
-                .iter_mut()
-                .zip(placement.requests_of(pod.deployment))
-                .for_each(|(total, request)| *total -= request);
+            for (amount, request) in capacity.iter_mut().zip(placement.requests_of(pod.deployment)) {
+                *amount -= request;
+            }
         }
     }
     utilisation(capacity, free)

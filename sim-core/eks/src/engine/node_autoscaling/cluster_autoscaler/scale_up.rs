@@ -50,11 +50,17 @@ pub(crate) enum ScaleUpDecision {
     NotNeeded,
     /// The pods were created so recently that more may follow, so the decision is postponed.
     WaitForMorePods,
-    /// Node groups must scale up. `nodes` lists each group with the number of nodes to add. `schedulable_pods` lists
-    /// the pods that fit on the new nodes.
-    Expand { nodes: Vec<(GroupId, u32)>, schedulable_pods: Vec<EquivalentPods> },
+    /// Node groups must scale up. `schedulable_pods` lists the pods that fit on the new nodes.
+    Expand { increases: Vec<GroupIncrease>, schedulable_pods: Vec<EquivalentPods> },
     /// No group can add a node on which any of the pods fits.
     NoOptions { is_at_maximum_size: bool },
+}
+
+/// The number of nodes that a scale-up adds to one group.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct GroupIncrease {
+    pub(super) group: GroupId,
+    pub(super) added: u32,
 }
 
 /// A node group whose template node fits some of the unschedulable pods.
@@ -90,7 +96,7 @@ impl ClusterAutoscaler {
         });
         snapshot.simulate_and_revert(|snapshot| {
             remove_expendable_pods(snapshot);
-            let counts_failed_launches = filter_out_schedulable(snapshot, now, &upcoming, &mut pods);
+            let relies_on_failed_launches = filter_out_schedulable(snapshot, now, &upcoming, &mut pods);
             let decision = if pods.is_empty() {
                 ScaleUpDecision::NotNeeded
             } else if are_all_pods_new(snapshot.view(), now) {
@@ -98,11 +104,7 @@ impl ClusterAutoscaler {
             } else {
                 choose_scale_up(snapshot, &templates, &pods, draw)
             };
-            ScaleUpPlan {
-                pods_needing_new_nodes: count_pods(&pods),
-                relies_on_failed_launches: counts_failed_launches,
-                decision,
-            }
+            ScaleUpPlan { pods_needing_new_nodes: count_pods(&pods), relies_on_failed_launches, decision }
         })
     }
 }
@@ -122,7 +124,9 @@ fn filter_out_schedulable(
     let registered = view.nodes().filter(|(_, node)| node.ready().is_some());
     let (starting, mut nodes): (Vec<NodeId>, Vec<NodeId>) =
         registered.map(|(id, _)| id).partition(|id| is_starting(view, now, &view.cluster.nodes[id.index()]));
-    starting.into_iter().for_each(|node| snapshot.placement_mut().simulate_node_deletion(node));
+    for node in starting {
+        snapshot.placement_mut().simulate_node_deletion(node);
+    }
     for (template, upcoming) in upcoming {
         nodes.extend((0..upcoming.nodes).map(|_| add_template_node(snapshot, *template)));
     }
@@ -130,12 +134,13 @@ fn filter_out_schedulable(
     for (template, upcoming) in upcoming {
         nodes.extend((0..upcoming.phantoms).map(|_| add_template_node(snapshot, *template)));
     }
-    let (nodes, mut counts_failed_launches) = (NodeList::new(snapshot.placement_mut(), nodes), false);
+    let nodes = NodeList::new(snapshot.placement_mut(), nodes);
+    let mut relies_on_failed_launches = false;
     for pods in pods.iter_mut() {
-        snapshot.schedule(pods, &nodes, |node| counts_failed_launches |= node >= first_failed_launch);
+        snapshot.schedule(pods, &nodes, |node| relies_on_failed_launches |= node >= first_failed_launch);
     }
     pods.retain(|pods| pods.count > 0);
-    counts_failed_launches
+    relies_on_failed_launches
 }
 
 /// Estimates a scale-up for the group of each template, and lets the expanders choose one group.
@@ -174,8 +179,9 @@ pub(super) fn choose_scale_up(
     };
     let is_chosen = |candidate: &&CandidateGroup| candidate.template.group == chosen.template.group;
     let candidate = candidates.iter().find(is_chosen).expect("every estimate is for a candidate");
-    let nodes = balance_between_groups(view, similar_groups(view, candidate, &candidates).collect(), chosen.node_count);
-    ScaleUpDecision::Expand { nodes, schedulable_pods: chosen.pods }
+    let increases =
+        balance_between_groups(view, similar_groups(view, candidate, &candidates).collect(), chosen.node_count);
+    ScaleUpDecision::Expand { increases, schedulable_pods: chosen.pods }
 }
 
 /// Returns the groups among which a scale-up is split (upstream: `ComputeSimilarNodeGroups`). The result always
@@ -204,17 +210,16 @@ fn similar_groups<'a>(
 
 /// Splits a scale-up among similar groups. Every node goes to the smallest group that can still grow
 /// (`BalanceScaleUpBetweenGroups`).
-fn balance_between_groups(view: ClusterView<'_>, groups: Vec<&CandidateGroup>, nodes: u32) -> Vec<(GroupId, u32)> {
-    let mut added: Vec<(GroupId, u32)> = groups.iter().map(|group| (group.template.group, 0)).collect();
+fn balance_between_groups(view: ClusterView<'_>, groups: Vec<&CandidateGroup>, nodes: u32) -> Vec<GroupIncrease> {
+    let mut increases: Vec<_> = groups.iter().map(|it| GroupIncrease { group: it.template.group, added: 0 }).collect();
+    let new_size = |it: &GroupIncrease| view.ec2.node_groups()[it.group.index()].desired_size() + it.added;
     for _ in 0..nodes {
-        let growable = added.iter_mut().zip(&groups).filter(|((_, added), group)| *added < group.max_added_nodes);
-        let smallest =
-            growable.min_by_key(|((group, added), _)| view.ec2.node_groups()[group.index()].desired_size() + *added);
-        let Some(((_, added), _)) = smallest else { break };
-        *added += 1;
+        let growable = increases.iter_mut().zip(&groups).filter(|(it, group)| it.added < group.max_added_nodes);
+        let Some((smallest, _)) = growable.min_by_key(|(it, _)| new_size(it)) else { break };
+        smallest.added += 1;
     }
-    added.retain(|(_, nodes)| *nodes > 0);
-    added
+    increases.retain(|it| it.added > 0);
+    increases
 }
 
 /// Returns the unschedulable pods that trigger a scale-up. A pod must be older than `--new-pod-scale-up-delay`, and its

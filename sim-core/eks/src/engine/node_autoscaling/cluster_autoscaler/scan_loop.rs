@@ -33,7 +33,8 @@ impl ScanLoop {
     /// Records that a scan has scaled up or down, and that its AWS call blocks the main loop until `busy_until`. If
     /// frequent loops are enabled, the next scan starts as soon as that call returns.
     pub fn record_scaling_action(&mut self, busy_until: SimTime) {
-        (self.skips_next_interval, self.busy_until) = (true, self.busy_until.max(busy_until));
+        self.skips_next_interval = true;
+        self.busy_until = self.busy_until.max(busy_until);
     }
 
     /// Schedules the next scan and returns the time at which it ends. `time` is the duration of the scan, and
@@ -47,7 +48,8 @@ impl ScanLoop {
     ) -> SimTime {
         let is_triggered = std::mem::take(&mut self.skips_next_interval) && is_frequent;
         let delay = if is_triggered { SimDuration::ZERO } else { interval };
-        (self.next_scan_end, self.scan_duration) = (self.busy_until.max(now) + delay + time, time);
+        self.next_scan_end = self.busy_until.max(now) + delay + time;
+        self.scan_duration = time;
         self.next_scan_end
     }
 

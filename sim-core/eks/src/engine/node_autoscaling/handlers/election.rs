@@ -50,7 +50,7 @@ impl World {
                 false => ElectionRole::Standby { seen: None, since: SimTime::ZERO },
             };
             let generation = self.cluster.pods[pod.index()].generation();
-            let candidate = LeaderCandidate::new(owner, client, (pod, generation), node, connection);
+            let candidate = LeaderCandidate::new(owner, client, pod, generation, node, connection);
             self.node_autoscaler.add_leader_candidate(LeaderCandidate { role, ..candidate });
             let first = SimTime::ZERO + owner.lease_timing(&self.model).retry_period.scaled(draw.uniform());
             calendar.schedule(first, Event::AutoscalerLease(pod, generation));
@@ -82,7 +82,7 @@ impl World {
             return;
         };
         let (client, generation) = (owner.lease_client(&self.model, state), state.generation());
-        let (connection, requests) = match self.node_autoscaler.leader_candidate_of_pod(pod) {
+        let (connection, request_count) = match self.node_autoscaler.leader_candidate_of_pod(pod) {
             Some(previous) if previous.container_generation == generation => return,
             Some(previous) => (previous.connection, previous.request_count),
             None => (
@@ -92,8 +92,8 @@ impl World {
             ),
         };
         self.abandon_connection(now, connection);
-        let candidate = LeaderCandidate::new(owner, client, (pod, generation), node, connection);
-        self.node_autoscaler.add_leader_candidate(LeaderCandidate { request_count: requests, ..candidate });
+        let candidate = LeaderCandidate::new(owner, client, pod, generation, node, connection);
+        self.node_autoscaler.add_leader_candidate(LeaderCandidate { request_count, ..candidate });
         calendar.schedule(now, Event::AutoscalerLease(pod, generation));
     }
 

@@ -112,7 +112,10 @@ pub fn most_together<T>(count: usize, mut try_prefix: impl FnMut(usize) -> Optio
     while low <= high {
         let middle = (low + high) / 2;
         match try_prefix(middle) {
-            Some(result) => (found, low) = (Some(result), middle + 1),
+            Some(result) => {
+                found = Some(result);
+                low = middle + 1;
+            }
             None => high = middle - 1,
         }
     }
@@ -123,8 +126,10 @@ pub fn most_together<T>(count: usize, mut try_prefix: impl FnMut(usize) -> Optio
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RejectedConsolidations {
     nodes: Vec<NodeId>,
-    /// The savings of the best rejected consolidation in US dollars per hour, and the time at which this rate was set.
-    missed_savings_rate: (f64, SimTime),
+    /// The savings of the best rejected consolidation.
+    missed_usd_per_hour: f64,
+    /// The time up to which `missed_savings_usd` has been added up.
+    updated_at: SimTime,
     missed_savings_usd: f64,
 }
 
@@ -141,9 +146,10 @@ impl RejectedConsolidations {
     /// Adds the savings missed since the previous call to the total. Then sets the rate at which savings are missed
     /// from `now` on, in US dollars per hour. Time before `counted_from` is not counted.
     pub fn set_missed_savings_rate(&mut self, now: SimTime, usd_per_hour: f64, counted_from: SimTime) {
-        let (rate, since) = self.missed_savings_rate;
-        self.missed_savings_usd += rate * now.saturating_since(since.max(counted_from)).as_secs_f64() / 3600.0;
-        self.missed_savings_rate = (usd_per_hour, now);
+        let elapsed = now.saturating_since(self.updated_at.max(counted_from));
+        self.missed_savings_usd += self.missed_usd_per_hour * elapsed.as_secs_f64() / 3600.0;
+        self.missed_usd_per_hour = usd_per_hour;
+        self.updated_at = now;
     }
 
     /// Returns the number of rejected nodes and the missed savings until `end`, in the order of
@@ -202,7 +208,7 @@ impl PodEventTracker {
         }
         let since = match self.observations[node.index()] {
             Some(observation) if observation.fingerprint == pods => observation.changed_at,
-            _ => Some(now).filter(|_| self.is_first_pass_done),
+            _ => self.is_first_pass_done.then_some(now),
         };
         self.observations[node.index()] = Some(PodSetObservation { fingerprint: pods, changed_at: since });
         since.is_none_or(|since| now >= since + time)

@@ -18,6 +18,7 @@ use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, count_pods};
 use crate::ids::{GroupId, NodeId, PodId};
 use crate::objects::DisruptionReason;
 use crate::plan::{Amount, Consolidation, WorkloadKind};
+use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The nodes that may be consolidated because they are underutilized.
@@ -42,6 +43,19 @@ pub(crate) struct RejectedConsolidation {
     /// The savings that the consolidation would bring, in US dollars per hour.
     pub(super) savings_usd_per_hour: f64,
     pub(super) score: f64,
+}
+
+/// The savings of a command that the `Balanced` policy rejects, and its lowest score in any NodePool.
+struct RejectedScore {
+    savings_usd_per_hour: f64,
+    score: f64,
+}
+
+/// The node counts from which a NodePool's remaining disruption budget follows.
+#[derive(Clone, Copy, Default)]
+struct BudgetCounts {
+    initialized: usize,
+    unavailable: usize,
 }
 
 impl Karpenter {
@@ -76,17 +90,8 @@ impl Karpenter {
             // can therefore always move pods to it (upstream: `IsUnderConsolidateAfter`).
             let pool = view.node_pool(node.group).filter(|pool| !pool.is_consolidation_disabled());
             let consolidate_after = pool.map_or(SimDuration::ZERO, |pool| pool.consolidate_after);
-            // The `consolidateAfter` timer restarts when a pod is bound, starts terminating or finishes. DaemonSet pods
-            // do not restart it. Source: `nodeclaim/podevents/controller.go`.
-            let is_counted = |pod: &PodId| {
-                let state = &view.cluster.pods[pod.index()];
-                state.is_active() && !state.is_daemon()
-            };
-            let pods = || {
-                node.pods().iter().copied().filter(is_counted).fold((0, None), |(count, _), pod| (count + 1, Some(pod)))
-            };
             if consolidate_after > SimDuration::ZERO
-                && !self.quiet.observe_and_check_unchanged(now, id, pods(), consolidate_after)
+                && !self.quiet.observe_and_check_unchanged(now, id, pod_fingerprint(view, node), consolidate_after)
             {
                 recently_changed.push(id);
             }
@@ -135,17 +140,19 @@ impl Karpenter {
     /// eviction even if all replicas are healthy, or their pods have `do-not-disrupt`.
     pub(crate) fn drift_blockers(&self, view: ClusterView<'_>, pdbs: BudgetView<'_>, now: SimTime) -> Vec<String> {
         let nodes = self.drifted.iter().map(|node| &view.cluster.nodes[node.index()]);
-        let waits = |node: &&Node| view.node_pool(node.group).is_some_and(|it| it.termination_grace_period.is_none());
         let mut blockers = Vec::new();
-        for &id in nodes.filter(waits).flat_map(Node::pods) {
+        for &id in nodes.filter(|node| can_pods_block_drift(view, node)).flat_map(Node::pods) {
             let pod = &view.cluster.pods[id.index()];
             let blocks = view.has_active_do_not_disrupt(id, now)
                 || (pdbs.is_never_evictable(pod.deployment) || pdbs.budget_holding_primary(id).is_some())
                     && !view.tolerates_disrupted_taint(pod);
-            let ends = || crate::spec::Spec::of(view.model).workload(pod.deployment.index()).runs_to_completion();
-            let name = (pod.is_service_endpoint() && !pod.is_daemon() && pod.is_active() && blocks && !ends())
-                .then(|| view.model.workload_full_name(pod.deployment.index()));
-            blockers.extend(name.filter(|name| !blockers.contains(name)));
+            let is_long_running = || !Spec::of(view.model).workload(pod.deployment.index()).runs_to_completion();
+            if pod.is_service_endpoint() && !pod.is_daemon() && pod.is_active() && blocks && is_long_running() {
+                let name = view.model.workload_full_name(pod.deployment.index());
+                if !blockers.contains(&name) {
+                    blockers.push(name);
+                }
+            }
         }
         blockers
     }
@@ -161,9 +168,9 @@ impl Karpenter {
     ) -> Option<Vec<NodeClaim>> {
         let view = snapshot.view();
         let state = &view.cluster.nodes[node.index()];
-        let respects_blocked_pods =
-            view.node_pool(state.group).is_some_and(|pool| pool.termination_grace_period.is_none());
-        if !self.is_disruptable(view, node) || respects_blocked_pods && !are_pods_evictable(view, pdbs, now, state) {
+        if !self.is_disruptable(view, node)
+            || (can_pods_block_drift(view, state) && !are_pods_evictable(view, pdbs, now, state))
+        {
             return None;
         }
         if view.model.static_pool_size(state.group).is_some() {
@@ -259,11 +266,9 @@ impl Karpenter {
         {
             let Some(command) = simulator.try_consolidate(vec![candidate.node]) else { continue };
             match self.rejection_by_balanced_policy(simulator.view(), &[candidate], &command, candidates) {
-                Some((savings, score)) => rejections.push(RejectedConsolidation {
-                    node: candidate.node,
-                    savings_usd_per_hour: savings,
-                    score,
-                }),
+                Some(RejectedScore { savings_usd_per_hour, score }) => {
+                    rejections.push(RejectedConsolidation { node: candidate.node, savings_usd_per_hour, score })
+                }
                 None => return ConsolidationPlan { command: Some(command), rejections },
             }
         }
@@ -293,14 +298,14 @@ impl Karpenter {
         removed_nodes: &[Candidate],
         command: &ConsolidationCommand,
         candidates: &ConsolidationCandidates,
-    ) -> Option<(f64, f64)> {
+    ) -> Option<RejectedScore> {
         if !view.model.weighs_consolidation() {
             return None;
         }
         let total = removed_nodes.iter().fold(NOTHING, |sum, candidate| sum.and(candidate.stakes));
         let new = command.replacement.as_ref().and_then(|claim| claim.options(&self.pools[claim.pool]).next());
         let savings = total.price - new.map_or(0.0, |new| new.usd_per_hour);
-        let worst = candidates.pool_costs.iter().enumerate().filter_map(|(group, pool)| {
+        let scores = candidates.pool_costs.iter().enumerate().filter_map(|(group, pool)| {
             let group = GroupId(group as u16);
             let is_balanced = view.node_pool(group).is_some_and(|pool| pool.consolidation == Consolidation::Balanced);
             let removed = removed_nodes.iter().filter(|candidate| is_balanced && candidate.group == group);
@@ -308,7 +313,8 @@ impl Karpenter {
             let fraction = if total.price > 0.0 { removed.price / total.price } else { 1.0 };
             Some(score(savings * fraction, removed.disruption, *pool))
         });
-        worst.min_by(f64::total_cmp).filter(|score| *score < BALANCED_THRESHOLD).map(|score| (savings, score))
+        let lowest = scores.min_by(f64::total_cmp)?;
+        (lowest < BALANCED_THRESHOLD).then_some(RejectedScore { savings_usd_per_hour: savings, score: lowest })
     }
 
     /// Returns whether a node's own state and annotations allow voluntary disruption (`ValidateNodeDisruptable`). A
@@ -381,17 +387,19 @@ impl Karpenter {
     /// Returns how many more nodes may be disrupted for `reason`, indexed by node group. Nodes that have never been
     /// Ready are not counted.
     pub(super) fn remaining_disruption_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
-        let mut counts = vec![(0, 0); view.ec2.node_groups().len()];
+        let mut counts = vec![BudgetCounts::default(); view.ec2.node_groups().len()];
         for (id, node) in view.node_pool_nodes().filter(|(_, node)| node.has_been_ready() && !node.has_startup_taints) {
             // A node that is only cordoned does not count against the budget (upstream:
             // `BuildDisruptionBudgetMapping`).
             let is_ready =
                 node.ready() == Some(Ready::True) && view.node_from_dump(id).is_none_or(|observed| !observed.not_ready);
-            let (initialized, unavailable) = &mut counts[node.group.index()];
-            *initialized += 1;
-            *unavailable += usize::from(!is_ready || self.is_draining(id) || self.is_awaiting_replacement(id));
+            let pool = &mut counts[node.group.index()];
+            pool.initialized += 1;
+            if !is_ready || self.is_draining(id) || self.is_awaiting_replacement(id) {
+                pool.unavailable += 1;
+            }
         }
-        let remaining = |(group, (initialized, unavailable))| {
+        let remaining = |(group, BudgetCounts { initialized, unavailable })| {
             self.disruption_budget(view, GroupId(group), initialized, reason).saturating_sub(unavailable)
         };
         (0..).zip(counts).map(remaining).collect()
@@ -404,16 +412,36 @@ impl Karpenter {
         reason: DisruptionReason,
         nodes: impl IntoIterator<Item = NodeId>,
     ) -> Vec<NodeId> {
-        let mut remaining = None;
-        let is_allowed = |node: &NodeId| {
-            let remaining = remaining.get_or_insert_with(|| self.remaining_disruption_budgets(view, reason));
-            let remaining = &mut remaining[view.cluster.nodes[node.index()].group.index()];
-            let is_allowed = *remaining > 0;
-            *remaining -= usize::from(is_allowed);
-            is_allowed
-        };
-        nodes.into_iter().filter(is_allowed).collect()
+        // The budgets are computed on first use, because `nodes` is usually empty.
+        let mut budgets = None;
+        let mut allowed = Vec::new();
+        for node in nodes {
+            let budgets = budgets.get_or_insert_with(|| self.remaining_disruption_budgets(view, reason));
+            let remaining = &mut budgets[view.cluster.nodes[node.index()].group.index()];
+            if *remaining > 0 {
+                *remaining -= 1;
+                allowed.push(node);
+            }
+        }
+        allowed
     }
+}
+
+/// Returns the number of a node's active pods, and the last of them. The `consolidateAfter` timer restarts when this
+/// changes: when a pod is bound, starts terminating or finishes. DaemonSet pods do not restart it.
+/// Source: `nodeclaim/podevents/controller.go`.
+fn pod_fingerprint(view: ClusterView<'_>, node: &Node) -> (usize, Option<PodId>) {
+    let is_counted = |pod: &PodId| {
+        let state = &view.cluster.pods[pod.index()];
+        state.is_active() && !state.is_daemon()
+    };
+    node.pods().iter().copied().filter(is_counted).fold((0, None), |(count, _), pod| (count + 1, Some(pod)))
+}
+
+/// Returns whether a pod that cannot be evicted prevents the replacement of a drifted node. It does, unless the node's
+/// NodePool has a `terminationGracePeriod`.
+fn can_pods_block_drift(view: ClusterView<'_>, node: &Node) -> bool {
+    view.node_pool(node.group).is_some_and(|pool| pool.termination_grace_period.is_none())
 }
 
 /// Returns whether none of a node's reschedulable pods has an eviction cost (upstream: `Candidate.IsEmpty`). A pod has

@@ -27,7 +27,10 @@ impl World {
             (KarpenterStep::ChecksInstances, parameters.status_check_interval, true),
             (KarpenterStep::SizesBuffers, parameters.buffer_interval, !self.model.capacity_buffers.is_empty()),
         ];
-        for (ordinal, (step, period, _)) in (0..).zip(timers).filter(|(_, (_, _, is_enabled))| *is_enabled) {
+        for (ordinal, (step, period, is_enabled)) in (0..).zip(timers) {
+            if !is_enabled {
+                continue;
+            }
             let phase = self.key.draw(TIMER_OFFSET_STREAM, ordinal, 0).uniform();
             calendar.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
         }
@@ -71,7 +74,7 @@ impl World {
                 }
             }
             KarpenterStep::Validates => self.validate_and_disrupt(now, calendar),
-            KarpenterStep::FindsAmi => self.on_new_ami(now, None, self.karpenter.newest_ami.1),
+            KarpenterStep::FindsAmi => self.on_new_ami(now, None, self.karpenter.drift_cause()),
             KarpenterStep::ChecksInstances => self.poll_instance_status(now, calendar),
             KarpenterStep::HearsOfShift => self.karpenter.shifted = self.network.zonal_shift().away_from(),
             KarpenterStep::SizesBuffers => {

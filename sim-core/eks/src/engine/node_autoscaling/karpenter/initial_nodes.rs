@@ -1,12 +1,13 @@
 //! Builds the initial cluster state: adds the nodes that Karpenter would have launched before the run.
 //!
-//! Karpenter puts all pods of one batch on as few nodes as it can, even if the last of them doubles a node's size. The pods of
-//! a running cluster came in many batches, so those that would take a much larger node are taken to have come later.
+//! Karpenter puts all pods of one batch on as few nodes as it can, even if the last of them doubles a node's size. The
+//! pods of a running cluster came in many batches, so those that would take a much larger node are taken to have come
+//! later.
 
 use crate::engine::cluster::initial_state::{CanJoinFn, InitialState};
 use crate::engine::cluster::node::Launch;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
-use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
+use crate::engine::node_autoscaling::karpenter::node_claim::{LaunchId, NodeClaim};
 use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
 use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
 use crate::engine::node_autoscaling::karpenter::option_set::{OptionSet, set_of};
@@ -20,11 +21,19 @@ use crate::model::Model;
 use sim_kernel::StreamId;
 
 const INITIAL_TOPOLOGY_DOMAIN_STREAM: StreamId = StreamId::new("karpenter/initial-topology-domain");
-/// A smaller node costs at most this fraction of the most expensive one so far, and this many sizes are tried.
+/// A smaller node costs at most this fraction of the most expensive one so far.
 const SMALLER_NODE_PRICE: f64 = 0.8;
+/// The number of times that planning is repeated with smaller nodes.
 const SMALLER_SIZES: usize = 2;
 /// The fraction of one batch's price below which several batches replace it. The value is an assumption.
 const BATCHED_PRICE_MAX: f64 = 0.9;
+
+/// The prices of a plan's new nodes, in US dollars per hour.
+struct PlanPrices {
+    /// The price of each NodePool's most expensive new node.
+    highest_by_pool: Vec<Option<f64>>,
+    total: f64,
+}
 
 impl InitialState {
     /// Loads the NodePools from the model, and adds nodes until each static NodePool has its `replicas`.
@@ -71,6 +80,8 @@ impl InitialState {
             self.plan_karpenter_nodes(model, Vec::new(), can_join).map_or(Vec::new(), |plan| plan.buffer_nodes());
     }
 
+    /// Plans the nodes for one batch, and again with smaller nodes. Smaller nodes win if they are clearly cheaper and
+    /// leave each NodePool the same number of pods. Returns `None` if there is no NodePool.
     fn plan_karpenter_nodes(
         &mut self,
         model: &Model,
@@ -91,24 +102,21 @@ impl InitialState {
             self.karpenter.plan_nodes_for(&mut snapshot, pods, draw, &usable_in)
         };
         let mut best = plan_with(&usable);
-        let (mut highest, mut price_to_beat) = self.karpenter.prices_of(&best);
-        price_to_beat *= BATCHED_PRICE_MAX;
-        for _ in 0..if best.claims.is_empty() { 0 } else { SMALLER_SIZES } {
-            for ((options, pool), highest) in usable.iter_mut().zip(self.karpenter.pools.iter()).zip(&highest) {
-                let limit = highest.map_or(f64::INFINITY, |price| SMALLER_NODE_PRICE * price);
-                let smaller = set_of(&pool.launch_options, |option| option.usd_per_hour <= limit);
-                if !options.is_disjoint(&smaller) {
-                    options.intersect_with(&smaller);
-                }
-            }
+        if best.claims.is_empty() {
+            return Some(best);
+        }
+        let mut prices = self.karpenter.prices_of(&best);
+        let mut price_to_beat = prices.total * BATCHED_PRICE_MAX;
+        for _ in 0..SMALLER_SIZES {
+            keep_smaller_options(&mut usable, &self.karpenter.pools, &prices);
             let plan = plan_with(&usable);
             if plan.pods_by_pool(usable.len()) != best.pods_by_pool(usable.len()) {
                 break;
             }
-            let price;
-            (highest, price) = self.karpenter.prices_of(&plan);
-            if price < price_to_beat {
-                (best, price_to_beat) = (plan, price);
+            prices = self.karpenter.prices_of(&plan);
+            if prices.total < price_to_beat {
+                best = plan;
+                price_to_beat = prices.total;
             }
         }
         Some(best)
@@ -116,10 +124,9 @@ impl InitialState {
 
     fn add_node_for_claim(&mut self, model: &Model, claim: NodeClaim, can_join: &impl CanJoinFn) {
         let (pool, max_types) = (&self.karpenter.pools[claim.pool], model.parameters.karpenter.types_per_call as usize);
-        let launch = 3 << 48 | u64::from(self.cluster.node_count());
+        let id = LaunchId::Initial { node_count: u64::from(self.cluster.node_count()) };
         let usable = self.usable_options(model, pool, can_join);
-        if let Some(option) = claim.create_fleet_options(pool, &usable, max_types, (self.karpenter.key, launch)).first()
-        {
+        if let Some(option) = claim.create_fleet_options(pool, &usable, max_types, self.karpenter.key, id).first() {
             let option = &pool.launch_options[*option];
             let launch = Launch { group: pool.group, offering: option.offering, zone: option.zone };
             if let Some(node) = self.add_initial_node(model, launch, None, can_join) {
@@ -142,14 +149,26 @@ impl InitialState {
 }
 
 impl Karpenter {
-    /// Returns the hourly price of each NodePool's most expensive new node, and that of all new nodes.
-    fn prices_of(&self, plan: &ProvisioningPlan) -> (Vec<Option<f64>>, f64) {
-        let (mut highest, mut total) = (Vec::from_iter(self.pools.iter().map(|_| None)), 0.0);
+    fn prices_of(&self, plan: &ProvisioningPlan) -> PlanPrices {
+        let mut highest = vec![None; self.pools.len()];
+        let mut total = 0.0;
         for claim in &plan.claims {
             let price = claim.options(&self.pools[claim.pool]).next().map_or(0.0, |option| option.usd_per_hour);
             highest[claim.pool] = Some(price.max(highest[claim.pool].unwrap_or(0.0)));
             total += price;
         }
-        (highest, total)
+        PlanPrices { highest_by_pool: highest, total }
+    }
+}
+
+/// Narrows each NodePool's `usable` options to those that are clearly cheaper than its most expensive planned node. A
+/// NodePool without such options keeps all.
+fn keep_smaller_options(usable: &mut [OptionSet], pools: &[NodePool], prices: &PlanPrices) {
+    for ((options, pool), highest) in usable.iter_mut().zip(pools).zip(&prices.highest_by_pool) {
+        let limit = highest.map_or(f64::INFINITY, |price| SMALLER_NODE_PRICE * price);
+        let smaller = set_of(&pool.launch_options, |option| option.usd_per_hour <= limit);
+        if !options.is_disjoint(&smaller) {
+            options.intersect_with(&smaller);
+        }
     }
 }

@@ -25,11 +25,11 @@ impl Karpenter {
             let mut draw = key.draw(NODE_AGE_STREAM, u64::from(id.0), age / lifetime.as_nanos());
             SimTime::ZERO + remaining + spread.scaled(draw.uniform())
         };
-        let nodes =
-            view.node_pool_nodes().filter_map(|(id, node)| Some((id, view.node_pool(node.group)?.expire_after)));
-        let expirations: Vec<(NodeId, SimTime)> =
-            nodes.map(|(id, lifetime)| (id, expiration_of(id, lifetime))).collect();
-        expirations.into_iter().for_each(|(node, at)| self.set_expiration(node, at));
+        for (id, node) in view.node_pool_nodes() {
+            if let Some(pool) = view.node_pool(node.group) {
+                self.set_expiration(id, expiration_of(id, pool.expire_after));
+            }
+        }
     }
 
     /// Draws the time when the EC2 status checks of a stopped instance fail.

@@ -8,6 +8,7 @@
 
 use crate::engine::node_autoscaling::karpenter::node_pool::{LaunchOption, NodePool};
 use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
+use crate::ids::NodeId;
 use crate::parameters::KarpenterParameters;
 use sim_kernel::{RunKey, StreamId};
 
@@ -23,6 +24,31 @@ pub(super) struct NodeClaim {
     pub(super) options: OptionSet,
     /// The `minValues` of each NodePool requirement. The `BestEffort` policy may have lowered these numbers.
     pub(super) min_values: Vec<u32>,
+}
+
+/// Identifies the launch of a NodeClaim, so that each launch has its own random draws.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LaunchId {
+    /// The `nth` NodeClaim of a provisioning run.
+    Provisioning { run: u64, nth: u64 },
+    /// The `nth` replacement of a disruption whose first node is `old`.
+    Replacement { old: NodeId, nth: u64 },
+    /// A node of a static NodePool, launched when the run has had `node_count` nodes.
+    StaticPool { node_count: u64 },
+    /// A node of the initial state, added after `node_count` others.
+    Initial { node_count: u64 },
+}
+
+impl LaunchId {
+    /// Returns the entity that keys the draws. The top 16 bits tell the variants apart.
+    pub(super) fn entity(self) -> u64 {
+        match self {
+            LaunchId::Provisioning { run, nth } => run << 16 | nth,
+            LaunchId::Replacement { old, nth } => 1 << 48 | nth << 32 | u64::from(old.0),
+            LaunchId::StaticPool { node_count } => 2 << 48 | node_count,
+            LaunchId::Initial { node_count } => 3 << 48 | node_count,
+        }
+    }
 }
 
 /// A node that consolidation would replace.
@@ -139,7 +165,8 @@ impl NodeClaim {
         pool: &NodePool,
         available: &OptionSet,
         max_types: usize,
-        (key, launch): (RunKey, u64),
+        key: RunKey,
+        launch: LaunchId,
     ) -> Vec<usize> {
         self.options.intersect_with(available);
         if self.min_values.is_empty() {
@@ -157,10 +184,11 @@ impl NodeClaim {
             return Vec::new();
         }
         self.prefer_options(&pool.spot_options);
-        let (mut request, options): (Vec<usize>, _) = (self.options.ones().collect(), &pool.launch_options);
+        let mut request: Vec<usize> = self.options.ones().collect();
+        let options = &pool.launch_options;
         let is_spot = options[request[0]].is_spot;
         let (stream, entity) =
-            if is_spot { (SPOT_ZONE_ORDER_STREAM, 0) } else { (ON_DEMAND_ZONE_ORDER_STREAM, launch) };
+            if is_spot { (SPOT_ZONE_ORDER_STREAM, 0) } else { (ON_DEMAND_ZONE_ORDER_STREAM, launch.entity()) };
         let zone_ranks: Vec<u64> =
             (0..pool.options_by_zone.len() as u64).map(|zone| key.draw(stream, entity, zone).next_u64()).collect();
         for zones in request.chunk_by_mut(|a, b| options[*a].offering == options[*b].offering) {

@@ -17,6 +17,9 @@ use std::sync::OnceLock;
 /// does not lower the count.
 const KEYS_EXEMPT_FROM_MIN_VALUES: [&str; 2] = [ZONE_LABEL, "karpenter.sh/capacity-type"];
 
+/// The limit of a resource that a NodePool does not limit.
+const UNLIMITED: u64 = u64::MAX;
+
 /// One way to launch a node: a combination of instance type, capacity type and zone.
 #[derive(Clone, Debug)]
 pub(super) struct LaunchOption {
@@ -79,14 +82,16 @@ impl NodePool {
         // A NodePool that is not Ready launches nothing and adds no topology domains (`Provisioner.NewScheduler`).
         let offerings = if model.pool_cannot_launch(group) { &[][..] } else { &config.offerings };
         let mut types = StringInterner::default();
-        let options = launch_options(placement, (first, offerings), &config.zones, prices, &mut types);
+        let options = launch_options(placement, first, offerings, &config.zones, prices, &mut types);
         let position = |option: &LaunchOption| option.offering.index() - first.index();
         let is_ordinary: Vec<bool> = offerings.iter().map(|offering| !is_metal_or_accelerated(offering)).collect();
         let mut by_type = vec![Vec::new(); types.0.len()];
         let (mut classes, mut distinct_options) = (SortedSet::new(), Vec::new());
         for (index, option) in options.iter().enumerate() {
             by_type[option.instance_type_id as usize].push(index);
-            distinct_options.extend(classes.insert(option.empty_node.class()).then_some(index));
+            if classes.insert(option.empty_node.class()) {
+                distinct_options.push(index);
+            }
         }
         let by_domain: Vec<Vec<OptionSet>> = (placement.domains_per_topology_key().enumerate())
             .map(|(key, count)| partition(&options, count, |it| placement.domain_of_new_node(key, &it.empty_node)))
@@ -103,12 +108,7 @@ impl NodePool {
                 .iter()
                 .any(|taint| taint.effect == TaintEffect::PreferNoSchedule),
             is_static: model.static_pool_size(group).is_some(),
-            limits: InstanceSize {
-                vcpus: view.node_pool(group).and_then(|pool| pool.cpu_limit).unwrap_or(u64::MAX),
-                memory_mib: settings.and_then(|settings| settings.memory_limit_mib).unwrap_or(u64::MAX),
-                gpus: settings.and_then(|settings| settings.gpu_limit).unwrap_or(u64::MAX),
-                nodes: settings.and_then(|settings| settings.node_limit).unwrap_or(u64::MAX),
-            },
+            limits: limits_of(view, group),
             spot_options: set_of(&options, |option| option.is_spot),
             ordinary_options: set_of(&options, |option| is_ordinary[position(option)]),
             options_by_zone: partition(&options, model.cluster.zones.len(), |option| Some(option.zone.index())),
@@ -179,7 +179,7 @@ impl NodePool {
 
     /// Returns the resources that have a limit, as indices into [`InstanceSize::amounts`], each with its limit.
     fn limited_resources(&self) -> impl Iterator<Item = (usize, u64)> {
-        self.limits.amounts().into_iter().enumerate().filter(|(_, limit)| *limit != u64::MAX)
+        self.limits.amounts().into_iter().enumerate().filter(|(_, limit)| *limit != UNLIMITED)
     }
 
     fn sizes(&self) -> &[AmountIndex; 4] {
@@ -219,10 +219,22 @@ impl MinValues {
     }
 }
 
+/// Returns a NodePool's `limits`, with [`UNLIMITED`] for each resource that has none.
+fn limits_of(view: ClusterView<'_>, group: GroupId) -> InstanceSize {
+    let settings = view.model.pool_settings(group);
+    InstanceSize {
+        vcpus: view.node_pool(group).and_then(|pool| pool.cpu_limit).unwrap_or(UNLIMITED),
+        memory_mib: settings.and_then(|settings| settings.memory_limit_mib).unwrap_or(UNLIMITED),
+        gpus: settings.and_then(|settings| settings.gpu_limit).unwrap_or(UNLIMITED),
+        nodes: settings.and_then(|settings| settings.node_limit).unwrap_or(UNLIMITED),
+    }
+}
+
 /// Returns the launch options of `offerings`, whose IDs begin with `first`, cheapest first.
 fn launch_options<'a>(
     placement: &Placement,
-    (first, offerings): (OfferingId, &'a [Offering]),
+    first: OfferingId,
+    offerings: &'a [Offering],
     zones: &[ZoneId],
     prices: &[f64],
     types: &mut StringInterner<'a>,

@@ -62,7 +62,9 @@ impl NodePools {
         order.compact_sort_by(|a, b| b.0.cmp(&a.0));
         let list: Vec<NodePool> = order.into_iter().map(|(_, group)| NodePool::new(view, group, &prices)).collect();
         let mut indices = vec![None; model.cluster.node_groups.len()];
-        list.iter().enumerate().for_each(|(index, pool)| indices[pool.group.index()] = Some(index));
+        for (index, pool) in list.iter().enumerate() {
+            indices[pool.group.index()] = Some(index);
+        }
         let dynamic = || list.iter().filter(|pool| !pool.is_static);
         NodePools {
             source: Some(placement.new_nodes_id()),
@@ -126,7 +128,9 @@ fn domains_of<'a>(placement: &Placement, pools: impl Iterator<Item = &'a NodePoo
     let mut union: Vec<Vec<bool>> = placement.domains_per_topology_key().map(|count| vec![false; count]).collect();
     for pool in pools {
         let pairs = union.iter_mut().flatten().zip(pool.topology_domains.iter().flatten());
-        pairs.for_each(|(is_in_union, is_in_pool)| *is_in_union |= is_in_pool);
+        for (is_in_union, is_in_pool) in pairs {
+            *is_in_union |= is_in_pool;
+        }
     }
     union
 }

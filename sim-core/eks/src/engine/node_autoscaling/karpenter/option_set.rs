@@ -19,7 +19,9 @@ pub(super) fn set_of<T>(options: &[T], is_member: impl Fn(&T) -> bool) -> Option
 pub(super) fn partition<T>(options: &[T], count: usize, set_index: impl Fn(&T) -> Option<usize>) -> Vec<OptionSet> {
     let mut sets = vec![OptionSet::with_capacity(options.len()); count];
     for (index, option) in options.iter().enumerate() {
-        set_index(option).into_iter().for_each(|set| sets[set].insert(index));
+        if let Some(set) = set_index(option) {
+            sets[set].insert(index);
+        }
     }
     sets
 }

@@ -138,7 +138,9 @@ impl Karpenter {
         }
         let view = snapshot.view();
         let mut states = vec![NodeState::Initialized; is_deleting.len()];
-        self.recently_changed_nodes.iter().for_each(|node| states[node.index()] = NodeState::RecentlyChanged);
+        for node in &self.recently_changed_nodes {
+            states[node.index()] = NodeState::RecentlyChanged;
+        }
         let mut usage = vec![InstanceSize::default(); self.pools.len()];
         let mut in_flight: Vec<(NodeId, Vec<WorkloadId>)> = Vec::new();
         for (id, node) in view.node_pool_nodes().filter(|(id, _)| !is_deleting[id.index()]) {
@@ -174,7 +176,8 @@ impl Karpenter {
 
     /// Returns the zone that Karpenter avoids because of a zonal shift.
     pub(super) fn avoided_zone(&self, view: ClusterView<'_>) -> Option<ZoneId> {
-        self.shifted.filter(|_| view.model.parameters.karpenter.zonal_shift || view.model.has_auto_mode())
+        let zone = self.shifted?;
+        (view.model.parameters.karpenter.zonal_shift || view.model.has_auto_mode()).then_some(zone)
     }
 
     /// Returns a NodeClaim for a static NodePool. The NodeClaim allows all offerings and zones of the NodePool.

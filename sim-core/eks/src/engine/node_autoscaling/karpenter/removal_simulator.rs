@@ -135,7 +135,9 @@ impl RemovalSimulator<'_, '_> {
         }
         let claims = self.snapshot.simulate_and_revert(|snapshot| {
             let placement = snapshot.placement_mut();
-            nodes.iter().for_each(|node| placement.simulate_node_deletion(*node));
+            for &node in nodes {
+                placement.simulate_node_deletion(node);
+            }
             Scheduler::new(placement, &self.capacity, usage, self.karpenter.domain_tie_breaker(self.now))
                 .with_price_limit(max_usd_per_hour)
                 .solve(&mut pods, max_claims)

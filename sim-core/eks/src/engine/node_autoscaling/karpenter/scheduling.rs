@@ -143,7 +143,8 @@ impl<'a> Scheduler<'a> {
         }
     }
 
-    /// Makes [`Scheduler::solve`] give up once a NodeClaim has no option below a price. More pods never make it cheaper.
+    /// Makes [`Scheduler::solve`] give up once a NodeClaim has no option below a price. More pods never make it
+    /// cheaper.
     pub(super) fn with_price_limit(self, max_usd_per_hour: Option<f64>) -> Self {
         Scheduler { max_usd_per_hour, ..self }
     }
@@ -154,7 +155,7 @@ impl<'a> Scheduler<'a> {
     }
 
     /// Assigns the pods to nodes, and returns the new NodeClaims that the pods need (upstream: `Solve`). Returns `None`
-    /// as soon as more than `max_claims` NodeClaims are needed.
+    /// as soon as more than `max_claims` NodeClaims are needed, or a NodeClaim exceeds the price limit.
     pub(super) fn solve(mut self, pods: &mut [PodGroupAssignment], max_claims: usize) -> Option<Vec<NodeClaim>> {
         pods.sort_by_key(|pods| {
             let [milli_cpu, memory_mib, ..] = self.placement.requests_of(pods.unscheduled.key.workload);
@@ -162,16 +163,20 @@ impl<'a> Scheduler<'a> {
         });
         // Retry the unplaced pods as long as other pods are being placed. An unplaced pod may have affinity to a pod
         // that is placed later.
-        let (mut has_progressed, mut attempts) = (true, Vec::new());
-        while std::mem::take(&mut has_progressed) {
+        let mut attempts = Vec::new();
+        let mut has_progressed = true;
+        while has_progressed {
+            has_progressed = false;
             for pods in pods.iter_mut().filter(|pods| pods.unscheduled.count > 0) {
                 if pods.source == PodSource::Pending && self.placement.is_ignored_by_karpenter(pods.unscheduled.key) {
                     continue;
                 }
-                let steps = self.placement.relaxation_steps(pods.unscheduled.key);
-                // The last step tolerates PreferNoSchedule taints. Without a NodePool, there are no steps.
-                let unused = usize::from(!self.capacity.pools.has_prefer_no_schedule_taint());
-                let steps = &steps[..steps.len().saturating_sub(unused)];
+                let all_steps = self.placement.relaxation_steps(pods.unscheduled.key);
+                // The last step tolerates PreferNoSchedule taints, so it is skipped if no NodePool has one.
+                let steps = match all_steps.split_last() {
+                    Some((_, earlier)) if !self.capacity.pools.has_prefer_no_schedule_taint() => earlier,
+                    _ => &all_steps[..],
+                };
                 attempts.resize_with(steps.len().max(attempts.len()), PlacementAttempt::default);
                 attempts.iter_mut().for_each(PlacementAttempt::restart);
                 while pods.unscheduled.count > 0

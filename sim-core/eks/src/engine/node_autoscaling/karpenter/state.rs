@@ -47,6 +47,15 @@ pub struct Replacement {
     pub why: (&'static str, Cause),
 }
 
+/// A stopped instance whose EC2 status checks fail, or soon will.
+#[derive(Clone, Copy, Debug)]
+struct ImpairedInstance {
+    node: NodeId,
+    /// The node's generation when the instance stopped.
+    generation: u32,
+    checks_fail_from: SimTime,
+}
+
 /// The state of Karpenter.
 #[derive(Clone, Debug, Default)]
 pub struct Karpenter {
@@ -109,12 +118,10 @@ pub struct Karpenter {
     expirations: Vec<(NodeId, SimTime)>,
     provisioning_runs: u64,
     /// Whether Karpenter has resolved the cluster endpoint and its AMIs.
-    pub(in crate::engine::node_autoscaling) has_started: bool,
+    has_started: bool,
     /// The NotReady nodes, with the time when each was first observed.
     not_ready_since: Vec<(NodeId, SimTime)>,
-    /// The stopped instances. Each entry holds the node, the node's generation, and the time when the EC2 status checks
-    /// start to fail.
-    impaired_instances: Vec<(NodeId, u32, SimTime)>,
+    impaired_instances: Vec<ImpairedInstance>,
     /// The nodes that are being forcefully terminated, with the time when each instance is gone.
     forced_terminations: Vec<(NodeId, SimTime)>,
 }
@@ -123,6 +130,21 @@ impl Karpenter {
     /// Creates the initial state, without NodePools.
     pub(crate) fn new(key: RunKey) -> Self {
         Karpenter { key, ..Karpenter::default() }
+    }
+
+    pub(in crate::engine::node_autoscaling) fn has_started(&self) -> bool {
+        self.has_started
+    }
+
+    /// Records that Karpenter has reached AWS. From then on, it no longer needs the services that it calls at startup.
+    pub(in crate::engine::node_autoscaling) fn mark_started(&mut self) {
+        self.has_started = true;
+    }
+
+    /// Returns the timeline event that led to the newest AMI.
+    pub(super) fn drift_cause(&self) -> Cause {
+        let (_, cause) = self.newest_ami;
+        cause
     }
 
     /// Records that an unschedulable pod joined the provisioning batch at `now`. Returns whether this starts a new
@@ -184,7 +206,7 @@ impl Karpenter {
     /// Records that a node's instance has stopped, and that the instance's EC2 status checks start to fail at time
     /// `from`. `generation` is the node's generation when the instance stopped.
     pub fn record_impaired_instance(&mut self, node: NodeId, generation: u32, from: SimTime) {
-        self.impaired_instances.push((node, generation, from));
+        self.impaired_instances.push(ImpairedInstance { node, generation, checks_fail_from: from });
     }
 
     /// Returns the nodes whose EC2 status checks have failed for at least `threshold`, and stops tracking them.
@@ -195,10 +217,9 @@ impl Karpenter {
         threshold: SimDuration,
         is_stopped: impl Fn(NodeId, u32) -> bool,
     ) -> Vec<NodeId> {
-        self.impaired_instances.retain(|(node, generation, _)| is_stopped(*node, *generation));
-        let has_failed = |(_, _, since): &(NodeId, u32, SimTime)| now >= *since + threshold;
-        let failed =
-            self.impaired_instances.iter().filter(|entry| has_failed(entry)).map(|(node, _, _)| *node).collect();
+        self.impaired_instances.retain(|entry| is_stopped(entry.node, entry.generation));
+        let has_failed = |entry: &ImpairedInstance| now >= entry.checks_fail_from + threshold;
+        let failed = self.impaired_instances.iter().filter(|entry| has_failed(entry)).map(|entry| entry.node).collect();
         self.impaired_instances.retain(|entry| !has_failed(entry));
         failed
     }

@@ -48,12 +48,15 @@ impl World {
             let is_within_limits = started < plan.max_removals && (unneeded.is_empty || drains < plan.drain_limit);
             if is_within_limits && self.start_unneeded_node_removal(now, unneeded, started as u64, calendar) {
                 started += 1;
-                drains += usize::from(!unneeded.is_empty);
+                if !unneeded.is_empty {
+                    drains += 1;
+                }
             }
         }
     }
 
-    /// Taints a node for removal. Returns false if its group is at its minimum size.
+    /// Taints a node for removal. Returns false if its group or the cluster is at its minimum size. `nth` is the number
+    /// of removals that this scan has already started, and staggers their drains.
     fn start_unneeded_node_removal(
         &mut self,
         now: SimTime,
@@ -119,7 +122,8 @@ impl World {
             return self.cluster_autoscaler.request_node_termination(&self.model, self.key, now, node, calendar);
         }
         if let Some(removal) = self.cluster_autoscaler.scale_in.removal(node) {
-            (removal.phase, removal.drains_since) = (Phase::Drains, now);
+            removal.phase = Phase::Drains;
+            removal.drains_since = now;
         }
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             // The autoscaler does not see expendable pods, so they stop with their node.

@@ -19,12 +19,13 @@ use crate::engine::node_autoscaling::cluster_autoscaler::limits::describe_reache
 use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::{
     count_nodes_by_readiness, long_unregistered_nodes, min_size,
 };
-use crate::engine::node_autoscaling::cluster_autoscaler::scale_up::{ScaleUpDecision, pods_to_scale_up_for};
+use crate::engine::node_autoscaling::cluster_autoscaler::scale_up::{
+    GroupIncrease, ScaleUpDecision, pods_to_scale_up_for,
+};
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::handlers::mark_node_requested_for_pods;
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods, count_pods};
 use crate::engine::world::World;
-use crate::ids::GroupId;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimTime, StreamId};
@@ -111,13 +112,12 @@ impl World {
                         "Cluster Autoscaler terminates an instance in node group {name} that did not register in time"
                     )
                 };
-                let subject = InvolvedObjects::from(group);
                 self.metrics.timeline.record(
                     now,
                     Weight::Turn,
                     cause,
                     EventKind::AutoscalerUnregistered,
-                    subject,
+                    group,
                     message,
                 );
                 let parameters = &self.model.parameters.cluster_autoscaler;
@@ -161,7 +161,8 @@ impl World {
         pending: Vec<EquivalentPods>,
         calendar: &mut Calendar,
     ) -> bool {
-        let (pods, mut draw) = (count_pods(&pending), self.key.draw(EXPANDER_STREAM, 0, scan));
+        let pods = count_pods(&pending);
+        let mut draw = self.key.draw(EXPANDER_STREAM, 0, scan);
         let mut snapshot =
             ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
         let plan = self.cluster_autoscaler.plan_scale_up(&mut snapshot, now, readiness, pending, &mut draw);
@@ -180,12 +181,18 @@ impl World {
                 false
             }
             ScaleUpDecision::WaitForMorePods => true,
-            ScaleUpDecision::Expand { nodes, schedulable_pods: helped } => {
+            ScaleUpDecision::Expand { increases, schedulable_pods } => {
                 let cause = record_unschedulable_pods_found(timeline, now, cause, pods, plan.pods_needing_new_nodes);
                 self.metrics.node_scaling_mut().set_limit_active(now, ScaleUpLimit::Size, false);
-                mark_node_requested_for_pods(&mut self.node_autoscaler, &self.cluster, &mut self.metrics, now, &helped);
-                for increase in nodes {
-                    self.increase_group_size(now, scan, increase, count_pods(&helped), cause, calendar);
+                mark_node_requested_for_pods(
+                    &mut self.node_autoscaler,
+                    &self.cluster,
+                    &mut self.metrics,
+                    now,
+                    &schedulable_pods,
+                );
+                for increase in increases {
+                    self.increase_group_size(now, scan, increase, count_pods(&schedulable_pods), cause, calendar);
                 }
                 true
             }
@@ -212,7 +219,7 @@ impl World {
         &mut self,
         now: SimTime,
         scan: u64,
-        (group, added): (GroupId, u32),
+        GroupIncrease { group, added }: GroupIncrease,
         pod_count: u32,
         cause: Cause,
         calendar: &mut Calendar,
@@ -244,12 +251,13 @@ fn record_unschedulable_pods_found(
     pods: u32,
     remaining: u32,
 ) -> Cause {
-    let subject = u64::from(pods) << 32 | u64::from(remaining);
+    // Scans that find the same two counts share one timeline event.
+    let dedup_key = u64::from(pods) << 32 | u64::from(remaining);
     let upcoming = if remaining < pods {
         format!(", {} of which will fit on upcoming nodes", pods - remaining)
     } else {
         String::new()
     };
     let message = || format!("Cluster Autoscaler finds {}{upcoming}", counted(pods as usize, "unschedulable pod"));
-    timeline.record(now, Weight::Step, cause, EventKind::AutoscalerScan, subject, message).or(cause)
+    timeline.record(now, Weight::Step, cause, EventKind::AutoscalerScan, dedup_key, message).or(cause)
 }

@@ -21,7 +21,7 @@ use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::karpenter::consolidation::BALANCED_THRESHOLD;
 use crate::engine::node_autoscaling::karpenter::disruption::RejectedConsolidation;
 use crate::engine::node_autoscaling::karpenter::handlers::provisioning::CreateFleetResult;
-use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
+use crate::engine::node_autoscaling::karpenter::node_claim::{LaunchId, NodeClaim};
 use crate::engine::node_autoscaling::karpenter::state::{ConsolidationCommand, Karpenter, Reason, Replacement};
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::engine::world::World;
@@ -69,11 +69,8 @@ impl World {
             None => {
                 let forgone_savings =
                     plan.rejections.iter().fold(0.0, |best, rejection| rejection.savings_usd_per_hour.max(best));
-                self.karpenter.refused.set_missed_savings_rate(
-                    now,
-                    forgone_savings,
-                    SimTime::ZERO + self.model.warm_up,
-                );
+                let counted_from = SimTime::ZERO + self.model.warm_up;
+                self.karpenter.refused.set_missed_savings_rate(now, forgone_savings, counted_from);
                 self.karpenter.settled = Some((state, now));
             }
         }
@@ -122,13 +119,8 @@ impl World {
                     Some(_) => EventKind::KarpenterReplacesUnderutilized,
                     None => EventKind::KarpenterRemovesUnderutilized,
                 };
-                self.start_node_replacement(
-                    now,
-                    command.nodes,
-                    command.replacement.into_iter().collect(),
-                    (kind, cause),
-                    calendar,
-                );
+                let claims = command.replacement.into_iter().collect();
+                self.start_node_replacement(now, command.nodes, claims, kind, cause, calendar);
             }
         }
         self.reconcile_disruption(now, calendar);
@@ -141,20 +133,23 @@ impl World {
         now: SimTime,
         old: Vec<NodeId>,
         claims: Vec<NodeClaim>,
-        (kind, cause): (EventKind, Cause),
+        kind: EventKind,
+        cause: Cause,
         calendar: &mut Calendar,
     ) {
         let mut new = Vec::new();
         for (nth, claim) in (0..).zip(claims) {
-            let entity = 1 << 48 | nth << 32 | u64::from(old[0].0);
-            let CreateFleetResult::Launched(node) = self.launch_node_claim(now, now, claim, (entity, cause), calendar)
-            else {
+            let id = LaunchId::Replacement { old: old[0], nth };
+            let CreateFleetResult::Launched(node) = self.launch_node_claim(now, now, claim, id, cause, calendar) else {
                 return;
             };
             new.push(node);
         }
         if new.is_empty() {
-            return old.into_iter().for_each(|node| self.drain_karpenter_node(now, node, (kind, cause), calendar));
+            for node in old {
+                self.drain_karpenter_node(now, node, (kind, cause), calendar);
+            }
+            return;
         }
         for node in &old {
             self.cordon_node_for_removal(now, *node, self.cluster.nodes[node.index()].story, calendar);
@@ -169,22 +164,20 @@ impl World {
             let Replacement { new, old, why: (kind, cause) } = &replacement;
             let is_gone = |node: &NodeId| self.cluster.nodes[node.index()].instance() == Instance::Terminated;
             let remaining: Vec<NodeId> = old.iter().copied().filter(|node| !is_gone(node)).collect();
+            let takes_pods = |node: &NodeId| {
+                let state = &self.cluster.nodes[node.index()];
+                state.is_schedulable() && !state.has_startup_taints
+            };
             if new.iter().any(is_gone) {
                 for node in remaining {
-                    self.queue_controller_request(
-                        now,
-                        ApiOp::UncordonNode(node),
-                        self.cluster.nodes[node.index()].story,
-                        calendar,
-                    );
+                    let cause = self.cluster.nodes[node.index()].story;
+                    self.queue_controller_request(now, ApiOp::UncordonNode(node), cause, calendar);
                 }
-            } else if new
-                .iter()
-                .map(|node| &self.cluster.nodes[node.index()])
-                .all(|node| node.is_schedulable() && !node.has_startup_taints)
-            {
+            } else if new.iter().all(takes_pods) {
                 let kind = EventKind::from_name(kind).expect("a replacement stores the name of a kind");
-                remaining.into_iter().for_each(|node| self.drain_karpenter_node(now, node, (kind, *cause), calendar));
+                for node in remaining {
+                    self.drain_karpenter_node(now, node, (kind, *cause), calendar);
+                }
             } else {
                 self.karpenter.replacements.push(replacement);
             }

@@ -56,7 +56,7 @@ impl World {
             return;
         }
         let mut budgets = self.karpenter.remaining_disruption_budgets(self.cluster_view(), DisruptionReason::Drifted);
-        let cause = self.karpenter.newest_ami.1;
+        let cause = self.karpenter.drift_cause();
         for node in self.karpenter.drift_candidates(self.cluster_view()) {
             let group = self.cluster.nodes[node.index()].group;
             if budgets[group.index()] == 0 {
@@ -67,13 +67,8 @@ impl World {
             let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
             if let Some(claims) = self.karpenter.plan_drift_replacement(&mut snapshot, pdbs, now, node) {
                 budgets[group.index()] -= 1;
-                self.start_node_replacement(
-                    now,
-                    vec![node],
-                    claims,
-                    (EventKind::KarpenterReplacesDrifted, cause),
-                    calendar,
-                );
+                let kind = EventKind::KarpenterReplacesDrifted;
+                self.start_node_replacement(now, vec![node], claims, kind, cause, calendar);
             }
         }
     }
@@ -91,7 +86,8 @@ impl Karpenter {
         calendar: &mut Calendar,
     ) {
         if model.cluster.node_groups.iter().any(|group| group.pool.is_some()) {
-            self.newest_ami.1 = cause;
+            let (_, discovery_cause) = &mut self.newest_ami;
+            *discovery_cause = cause;
             let mut draw = key.draw(AMI_DISCOVERY_STREAM, u64::from(api.fleet.rolls()), 0);
             let discovered_at = now + model.parameters.karpenter.version_look.duration(&mut draw);
             calendar.schedule(discovered_at, Event::Karpenter(KarpenterStep::FindsAmi));

@@ -46,12 +46,8 @@ impl World {
     /// Deletes a node's pods immediately and schedules the termination of the node's instance. The kubelet is down, so
     /// the pods stay in Terminating. Karpenter waits until the pods count as stuck before it terminates the instance.
     fn force_terminate_impaired_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.karpenter_removals().record(
-            now,
-            node,
-            (EventKind::KarpenterStatusCheck, None),
-            "its instance fails EC2 status checks",
-        );
+        let reason = "its instance fails EC2 status checks";
+        self.karpenter_removals().record(now, node, EventKind::KarpenterStatusCheck, None, reason);
         let cause = self.cluster.nodes[node.index()].story;
         self.queue_controller_request(now, ApiOp::CordonNode(node), cause, calendar);
         if !self.karpenter.is_draining(node) {

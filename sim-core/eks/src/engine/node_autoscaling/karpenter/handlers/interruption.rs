@@ -51,7 +51,7 @@ impl World {
                 continue;
             }
             let reason = "EC2 reports that its instance is shutting down";
-            self.karpenter_removals().record(now, node, (EventKind::KarpenterInstanceStops, None), reason);
+            self.karpenter_removals().record(now, node, EventKind::KarpenterInstanceStops, None, reason);
             self.karpenter.stopped_nodes.push(node);
             self.taint_and_evict(now, node, calendar);
         }

@@ -36,9 +36,10 @@ impl World {
         let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
         let mut nodes = view.node_pool_nodes();
         let found = nodes.find(|(_, node)| node.has_startup_taints && node.ready() == Some(Ready::True));
-        let Some((id, node)) = found.filter(|_| self.karpenter.has_pods_to_provision(view, now)) else {
+        let Some((id, node)) = found else { return };
+        if !self.karpenter.has_pods_to_provision(view, now) {
             return;
-        };
+        }
         let Some(startup) = startup_taints::first_remaining(&self.model, &self.cluster, &self.scheduler, id) else {
             return;
         };

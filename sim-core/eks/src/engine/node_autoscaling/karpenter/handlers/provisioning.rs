@@ -1,8 +1,9 @@
 //! Karpenter's provisioning:
 //!
 //! ```text
-//! unschedulable pod -> batch: 1 s idle, 10 s at most -> a time for each pod -> some pods fit on existing and in-flight nodes
-//!     -> the rest are packed onto NodeClaims -> CreateFleet launches the cheapest available offering -> Ready
+//! unschedulable pod -> batch: 1 s idle, 10 s at most -> scheduling simulation, which takes time for each pod
+//!     -> some pods fit on existing and in-flight nodes -> the rest are packed onto NodeClaims
+//!     -> CreateFleet launches the cheapest available offering -> Ready
 //! no offering is available, or a limit is reached -> retried after 10 s
 //! ```
 
@@ -15,7 +16,7 @@ use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::handlers::mark_node_requested_for_pods;
-use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
+use crate::engine::node_autoscaling::karpenter::node_claim::{LaunchId, NodeClaim};
 use crate::engine::node_autoscaling::karpenter::provisioning::ProvisioningPlan;
 use crate::engine::node_autoscaling::karpenter::scheduling::PodSource;
 use crate::engine::node_autoscaling::karpenter::startup_taints;
@@ -50,7 +51,8 @@ impl World {
         if is_idle && self.model.capacity_buffers.is_empty() {
             return;
         }
-        if !is_idle && !std::mem::replace(&mut self.karpenter.looks_again, true) {
+        if !is_idle && !self.karpenter.looks_again {
+            self.karpenter.looks_again = true;
             let next = now + self.model.parameters.karpenter.requeue;
             calendar.schedule(next, Event::Karpenter(KarpenterStep::Requeued));
         }
@@ -78,10 +80,9 @@ impl World {
             let message = || {
                 "no NodePool can launch a node for the unschedulable pods, because of limits, \
                 requirements, topology spread or unavailable instance types"
+                    .to_owned()
             };
-            self.metrics
-                .timeline
-                .record(now, Weight::Step, cause, EventKind::KarpenterCannot, (), || message().to_owned());
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterCannot, (), message);
             return;
         }
         let message = || provisioning_message(&self.model, &plan);
@@ -89,8 +90,8 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterProvisions, run_number, message);
         let mut requested = 0;
         for (claim, created) in std::mem::take(&mut plan.claims).into_iter().zip(creation_times) {
-            let entity = run_number << 16 | requested as u64;
-            if self.launch_node_claim(now, created, claim, (entity, event.or(cause)), calendar)
+            let id = LaunchId::Provisioning { run: run_number, nth: requested as u64 };
+            if self.launch_node_claim(now, created, claim, id, event.or(cause), calendar)
                 == CreateFleetResult::Throttled
             {
                 break;
@@ -113,7 +114,8 @@ impl World {
         now: SimTime,
         created: SimTime,
         claim: NodeClaim,
-        (entity, cause): (u64, Cause),
+        id: LaunchId,
+        cause: Cause,
         calendar: &mut Calendar,
     ) -> CreateFleetResult {
         if self.model.pool_cannot_launch(self.karpenter.pools[claim.pool].group) {
@@ -124,7 +126,7 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterThrottled, (), message);
             return CreateFleetResult::Throttled;
         }
-        if self.draw_aws_error(now, AwsCall::LaunchInstance, entity).is_some() {
+        if self.draw_aws_error(now, AwsCall::LaunchInstance, id.entity()).is_some() {
             return CreateFleetResult::Throttled;
         }
         let (pools, avoided_zone) = (self.karpenter.pools.clone(), self.karpenter.avoided_zone(self.cluster_view()));
@@ -134,9 +136,7 @@ impl World {
         let available = self.karpenter.available_options(pool, avoided_zone, now);
         let until = now + parameters.unavailable_time;
         let (mut refused, mut accepted) = (pool.no_options(), None);
-        for index in
-            claim.create_fleet_options(pool, &available, parameters.types_per_call as usize, (self.key, entity))
-        {
+        for index in claim.create_fleet_options(pool, &available, parameters.types_per_call as usize, self.key, id) {
             let option = &pool.launch_options[index];
             if !self.ec2_capacity().is_offering_unavailable(pool.group, option.zone, option.offering) {
                 accepted = Some(Launch { group: pool.group, offering: option.offering, zone: option.zone });
@@ -215,12 +215,10 @@ impl World {
                 .filter(|(id, node)| node.group == group && !disrupting.contains(id));
             let mut nodes: Vec<(usize, NodeId)> = nodes.map(|(id, node)| (node.pods().len(), id)).collect();
             for _ in nodes.len()..size as usize {
-                let (claim, entity) =
-                    (self.karpenter.claim_for_static_pool(group), 2 << 48 | self.cluster.nodes.len() as u64);
-                if !matches!(
-                    self.launch_node_claim(now, now, claim, (entity, None), calendar),
-                    CreateFleetResult::Launched(_)
-                ) {
+                let claim = self.karpenter.claim_for_static_pool(group);
+                let id = LaunchId::StaticPool { node_count: self.cluster.nodes.len() as u64 };
+                let result = self.launch_node_claim(now, now, claim, id, None, calendar);
+                if !matches!(result, CreateFleetResult::Launched(_)) {
                     break;
                 }
             }

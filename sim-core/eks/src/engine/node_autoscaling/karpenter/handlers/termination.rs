@@ -75,7 +75,7 @@ impl World {
             EventKind::KarpenterRemovesSurplus => "its static NodePool has more nodes than replicas",
             _ => "its pods fit on other nodes",
         };
-        self.karpenter_removals().record(now, node, (kind, cause), reason);
+        self.karpenter_removals().record(now, node, kind, cause, reason);
         self.karpenter.leaving.push((node, now));
         self.taint_and_evict(now, node, calendar);
         self.terminate_karpenter_node_if_drained(now, node, calendar);
@@ -159,12 +159,8 @@ impl World {
     pub(super) fn terminate_unregistered_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
         for node in self.karpenter.find_registration_timeouts(view, now) {
-            self.karpenter_removals().record(
-                now,
-                node,
-                (EventKind::KarpenterNeverJoined, None),
-                "it did not register in time",
-            );
+            let reason = "it did not register in time";
+            self.karpenter_removals().record(now, node, EventKind::KarpenterNeverJoined, None, reason);
             self.terminate_instance(now, node, calendar);
         }
     }
@@ -188,15 +184,11 @@ impl World {
         for node in self.karpenter.update_and_find_unhealthy_nodes(now, toleration, &unhealthy) {
             let group = self.cluster.nodes[node.index()].group;
             let is_in_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
-            let (unhealthy, pool_size) =
-                (unhealthy.iter().filter(is_in_pool).count(), self.ec2.node_groups()[group.index()].instance_count());
-            if unhealthy as f64 <= (max_fraction * f64::from(pool_size)).ceil() {
-                self.karpenter_removals().record(
-                    now,
-                    node,
-                    (EventKind::KarpenterRepairs, None),
-                    "it has been NotReady for too long (node repair)",
-                );
+            let unhealthy_in_pool = unhealthy.iter().filter(is_in_pool).count();
+            let pool_size = self.ec2.node_groups()[group.index()].instance_count();
+            if unhealthy_in_pool as f64 <= (max_fraction * f64::from(pool_size)).ceil() {
+                let reason = "it has been NotReady for too long (node repair)";
+                self.karpenter_removals().record(now, node, EventKind::KarpenterRepairs, None, reason);
                 self.terminate_karpenter_node(now, node, calendar);
             }
         }
@@ -210,19 +202,15 @@ impl World {
         }
         self.terminate_instance(now, node, calendar);
         if self.cluster.node_object_exists(node) {
-            self.queue_controller_request(
-                now,
-                ApiOp::DeleteNode(node),
-                self.cluster.nodes[node.index()].story,
-                calendar,
-            );
+            let cause = self.cluster.nodes[node.index()].story;
+            self.queue_controller_request(now, ApiOp::DeleteNode(node), cause, calendar);
         }
     }
 }
 
 impl KarpenterRemovals<'_> {
     /// Records on the timeline why Karpenter removes a node.
-    pub(super) fn record(&mut self, now: SimTime, node: NodeId, (kind, cause): (EventKind, Cause), reason: &str) {
+    pub(super) fn record(&mut self, now: SimTime, node: NodeId, kind: EventKind, cause: Cause, reason: &str) {
         let state = &self.cluster.nodes[node.index()];
         let (zone, cause) = (self.model.zone_name(state.zone), cause.or(state.story));
         let subject = InvolvedObjects::from(state.zone);

@@ -3,7 +3,7 @@
 //!
 //! Source: `kubernetes-sigs/karpenter pkg/controllers/provisioning/scheduling/nodeclaim.go`.
 
-use super::topology::TopologyConstraints;
+use super::topology::{TopologyConstraints, allows_single_domain};
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
@@ -107,7 +107,7 @@ impl OpenClaim {
             .constraints
             .domain_rules
             .iter()
-            .all(|label| allows_single_domain(&self.allowed_domains[label.topology_key]));
+            .all(|rule| allows_single_domain(&self.allowed_domains[rule.topology_key]));
         if !(matches_last_pod
             && has_fixed_domains
             && self.sufficient_options.iter().all(|option| node_of(option).has_capacity_for(&requests)))
@@ -156,35 +156,18 @@ impl OpenClaim {
             return Err(RejectionScope::ThisNode);
         }
         let mut domains = self.domains_for(placement, pod);
-        // Each topology rule picks its best domains independently. Two rules with the same topology key can pick
-        // different domains, which leaves no domain at all.
-        let lowest: Vec<_> =
-            pod.constraints.domain_rules.iter().map(|label| label.lowest_rank(&domains[label.topology_key])).collect();
-        for (label, lowest) in pod.constraints.domain_rules.iter().zip(lowest) {
-            for (is_allowed, rank) in domains[label.topology_key].iter_mut().zip(&label.domain_ranks) {
-                *is_allowed &= rank.is_some() && *rank == lowest;
-            }
-            retain_in_domains(&mut claim.options, pool, label.topology_key, &domains);
-        }
-        for label in pod.constraints.domain_rules.iter().filter(|label| label.needs_one_domain) {
-            // Upstream picks any of the tied domains, and retries the pod until it picks a domain that has an offering.
-            // Choosing among the domains with an offering has the same effect.
-            let by_domain = pool.options_by_domain[label.topology_key].iter();
-            let tied: Vec<bool> = by_domain.map(|options| !options.is_disjoint(&claim.options)).collect();
-            domains[label.topology_key] =
-                choose_random_domain(&tied, draw).ok_or(RejectionScope::NodesWithSameLabels)?;
-            retain_in_domains(&mut claim.options, pool, label.topology_key, &domains);
-        }
-        let misfit = if pod.constraints.domain_rules.is_empty() {
+        apply_domain_rules(&pod.constraints, pool, &mut claim.options, &mut domains, draw)?;
+        let rejection = if pod.constraints.domain_rules.is_empty() {
             RejectionScope::ThisNode
         } else {
             RejectionScope::NodesWithSameLabels
         };
         self.sufficient_options =
             select_sufficient_options(&mut claim, pool, self.relaxes_min_values && self.pod_count == 0)
-                .ok_or(misfit)?;
-        (self.claim, self.allowed_domains, self.last_pod_requirements) =
-            (claim, domains, Some((pod.requirements, pod.volume_zone)));
+                .ok_or(rejection)?;
+        self.claim = claim;
+        self.allowed_domains = domains;
+        self.last_pod_requirements = Some((pod.requirements, pod.volume_zone));
         Ok(())
     }
 
@@ -203,8 +186,33 @@ impl OpenClaim {
     }
 }
 
-fn allows_single_domain(domains: &[bool]) -> bool {
-    domains.iter().filter(|is_allowed| **is_allowed).count() == 1
+/// Narrows `domains`, and `options` with them, to the best domains of each spread constraint and affinity term.
+fn apply_domain_rules(
+    constraints: &TopologyConstraints,
+    pool: &NodePool,
+    options: &mut OptionSet,
+    domains: &mut [Vec<bool>],
+    draw: &mut Draw,
+) -> Result<(), RejectionScope> {
+    // Each topology rule picks its best domains independently. Two rules with the same topology key can pick
+    // different domains, which leaves no domain at all.
+    let lowest: Vec<_> =
+        constraints.domain_rules.iter().map(|rule| rule.lowest_rank(&domains[rule.topology_key])).collect();
+    for (rule, lowest) in constraints.domain_rules.iter().zip(lowest) {
+        for (is_allowed, rank) in domains[rule.topology_key].iter_mut().zip(&rule.domain_ranks) {
+            *is_allowed &= rank.is_some() && *rank == lowest;
+        }
+        retain_in_domains(options, pool, rule.topology_key, domains);
+    }
+    for rule in constraints.domain_rules.iter().filter(|rule| rule.needs_one_domain) {
+        // Upstream picks any of the tied domains, and retries the pod until it picks a domain that has an offering.
+        // Choosing among the domains with an offering has the same effect.
+        let by_domain = pool.options_by_domain[rule.topology_key].iter();
+        let tied: Vec<bool> = by_domain.map(|in_domain| !in_domain.is_disjoint(options)).collect();
+        domains[rule.topology_key] = choose_random_domain(&tied, draw).ok_or(RejectionScope::NodesWithSameLabels)?;
+        retain_in_domains(options, pool, rule.topology_key, domains);
+    }
+    Ok(())
 }
 
 /// Keeps the options that are in one of the allowed `domains` of the topology key `key`.

@@ -64,10 +64,8 @@ impl TopologyConstraints {
         {
             return Err(RejectionScope::ThisNode);
         }
-        let allows = |label: &DomainConstraint| {
-            placement
-                .domain_of_node(label.topology_key, node)
-                .is_some_and(|domain| label.domain_ranks[domain].is_some())
+        let allows = |rule: &DomainConstraint| {
+            placement.domain_of_node(rule.topology_key, node).is_some_and(|domain| rule.domain_ranks[domain].is_some())
         };
         if self.domain_rules.iter().all(allows) { Ok(()) } else { Err(RejectionScope::NodesWithSameLabels) }
     }
@@ -75,7 +73,7 @@ impl TopologyConstraints {
     /// Returns whether each topology rule allows at least one of `domains`. `domains` is indexed by topology key and
     /// then by domain.
     pub(super) fn allows_any_domain_of(&self, domains: &[Vec<bool>]) -> bool {
-        self.domain_rules.iter().all(|label| label.lowest_rank(&domains[label.topology_key]).is_some())
+        self.domain_rules.iter().all(|rule| rule.lowest_rank(&domains[rule.topology_key]).is_some())
     }
 }
 
@@ -93,9 +91,11 @@ impl Topology {
             let empty = || domains.iter().map(|domains| vec![DomainPodCounts::default(); domains.len()]).collect();
             for (claimed, domains) in self.claim_pod_counts.entry(*group).or_insert_with(empty).iter_mut().zip(domains)
             {
-                let is_certain = domains.iter().filter(|is_allowed| **is_allowed).count() == 1;
+                let is_certain = allows_single_domain(domains);
                 for (claimed, _) in claimed.iter_mut().zip(domains).filter(|(_, is_allowed)| **is_allowed) {
-                    claimed.committed += i32::from(is_certain);
+                    if is_certain {
+                        claimed.committed += 1;
+                    }
                     claimed.possible += 1;
                 }
             }
@@ -148,10 +148,16 @@ impl Topology {
             TopologyRule::Affinity(term) => {
                 let has_pods =
                     placement.has_matching_pods(term.selector) || self.claim_pod_counts.contains_key(&term.selector);
-                i32::from(has_pods || !term.matches_self)..=i32::MAX
+                // The first pod with affinity to pods like itself may go to a node that has none.
+                let min = if has_pods || !term.matches_self { 1 } else { 0 };
+                min..=i32::MAX
             }
         }
     }
+}
+
+pub(super) fn allows_single_domain(domains: &[bool]) -> bool {
+    domains.iter().filter(|is_allowed| **is_allowed).count() == 1
 }
 
 /// Ranks the domains for one topology rule. `pods` has the number of matching pods in each domain. `pod_domains` marks
@@ -162,7 +168,11 @@ fn domain_constraint_for_rule(
     mut pods: Vec<Option<i32>>,
     pod_domains: &[bool],
 ) -> DomainConstraint {
-    pods.iter_mut().zip(pod_domains).for_each(|(pods, is_allowed)| *pods = pods.filter(|_| *is_allowed));
+    for (count, is_allowed) in pods.iter_mut().zip(pod_domains) {
+        if !is_allowed {
+            *count = None;
+        }
+    }
     let only_where = |pods: Vec<Option<i32>>, is_allowed: fn(i32) -> bool| {
         pods.into_iter().map(|pods| pods.filter(|pods| is_allowed(*pods)).map(|_| 0)).collect()
     };
@@ -183,8 +193,10 @@ fn domain_constraint_for_rule(
 /// `nextDomainTopologySpread`).
 fn exclude_domains_exceeding_skew(spread: &SpreadConstraint, mut pods: Vec<Option<i32>>) -> Vec<Option<i32>> {
     let has_enough_domains = pods.iter().flatten().count() >= spread.min_domains;
-    let min = pods.iter().flatten().copied().min().filter(|_| has_enough_domains).unwrap_or(0);
+    let min = if has_enough_domains { pods.iter().flatten().copied().min().unwrap_or(0) } else { 0 };
     let max = min + spread.max_skew - i32::from(spread.term.matches_self);
-    pods.iter_mut().for_each(|pods| *pods = pods.filter(|pods| *pods <= max));
+    for count in &mut pods {
+        *count = count.filter(|count| *count <= max);
+    }
     pods
 }
