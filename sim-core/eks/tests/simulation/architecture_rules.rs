@@ -2,6 +2,8 @@
 
 #[path = "../../../../tests/support/module_graph.rs"]
 mod module_graph;
+#[path = "architecture_rules/ownership.rs"]
+mod ownership;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +20,7 @@ pub fn read_source_files(folder: &str) -> Vec<(PathBuf, String)> {
                 folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = fs::read_to_string(&path).expect("a source file");
-                let code = text.split("#[cfg(test)]").next().expect("at least one part").to_owned();
+                let code = text.split("#[cfg(test)]\nmod tests {").next().expect("at least one part").to_owned();
                 files.push((path, code));
             }
         }
