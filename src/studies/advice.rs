@@ -8,6 +8,7 @@
 mod advisor;
 mod experiment;
 mod follow_up;
+mod limited_run;
 mod output;
 mod variant_ranking;
 

@@ -43,7 +43,7 @@ pub use crate::record::event_kind::Consequence;
 pub use crate::record::harm::HarmKind;
 pub use crate::record::trace::{BlockReason, DNS_PORT, Hop};
 pub use crate::recorder::history::{History, Occurrence, Transition, record_history};
-pub use crate::run::effort::Effort;
+pub use crate::run::effort::{Effort, retried_attempts};
 pub use crate::run::placement::{ServingPod, instances, serving_pods, serving_pods_with_ordinals};
 pub use crate::run::settling::settled_sizes;
 pub use crate::spec::notes::{NoteTopic, TrafficGuess};

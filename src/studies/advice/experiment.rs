@@ -7,18 +7,20 @@
 mod harm;
 mod suspects;
 
-use crate::Report;
+use super::limited_run::{LimitedRun, run_within_limit};
 use crate::runs::Runner;
 use crate::runs::run_source::models_per_fault_zone;
 use crate::runs::trial::{Task, replications_that_miss};
 use crate::studies::shared::fixes::search::ModelLoader;
+use crate::{Report, RunOptions};
 use harm::{Gauge, Reading};
 use reports::diagnosis::RankedCause;
 use reports::internal::experiment::{CauseTrial, Effect, Suspect};
+use sim_eks::internal::retried_attempts;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Model, ModelRun};
 use sim_kernel::internal::CompactSort;
-use sim_study::{Objective, RunCache, StudyError, recorded};
+use sim_study::{Objective, Outcome, RunCache, StudyError, recorded};
 use std::sync::Arc;
 use suspects::{Removal, Triggers};
 
@@ -26,6 +28,8 @@ use suspects::{Removal, Triggers};
 const PAIRS_MAX: usize = 3;
 /// The most replications in which the original runs of those pairs are looked for.
 const SEARCHED_REPLICATIONS_MAX: usize = 18;
+/// A remedy's run is never cut short before this many retries, which take some seconds to simulate.
+const RETRY_STORM_MIN: u64 = 50_000_000;
 
 /// An original run that misses the leading objective.
 struct OriginalRun {
@@ -35,6 +39,8 @@ struct OriginalRun {
     /// That of the first gauge.
     leading: Reading,
     readings: Readings,
+    /// The number of its events, requests and calls.
+    work: u64,
 }
 
 /// The reading of each gauge in one run, if it has something to measure.
@@ -96,9 +102,16 @@ impl Experimenter<'_> {
         order.compact_sort_by_key(|zone| zones[*zone].struck_zone() != model.struck_zone());
         for &replication in replications.iter().take(SEARCHED_REPLICATIONS_MAX) {
             for &zone in &order {
-                let readings = read_run(&zones[zone], replication, &self.gauges, self.runner)?;
+                let record = whole_run(&zones[zone], replication, self.runner.options)?;
+                let readings = Vec::from_iter(self.gauges.iter().map(|gauge| gauge.read(&record)));
                 if let Some(leading) = readings[0].filter(|it| !it.meets_target) {
-                    self.originals.push(OriginalRun { replication, zone, leading, readings });
+                    self.originals.push(OriginalRun {
+                        replication,
+                        zone,
+                        leading,
+                        readings,
+                        work: record.details.work,
+                    });
                     break;
                 }
             }
@@ -145,9 +158,17 @@ impl Experimenter<'_> {
         let zones = Vec::from_iter(removals.iter().map(|it| models_per_fault_zone(&it.model, collection(&it.model))));
         let run_pairs = |jobs: &[(usize, usize)]| {
             self.runner.parallel_map(jobs, |&(removal, pair)| {
-                let OriginalRun { replication, zone, .. } = self.originals[pair];
+                let OriginalRun { replication, zone, work, .. } = self.originals[pair];
                 let model = zones[removal].get(zone).unwrap_or(&zones[removal][0]);
-                read_run(model, replication, &self.gauges, self.runner)
+                let options = self.runner.options;
+                let (record, is_storm) = match removals[removal].suspect {
+                    Suspect::Setting { .. } => {
+                        run_unless_retries_exceed(model, replication, work.max(RETRY_STORM_MIN), options)?
+                    }
+                    _ => (whole_run(model, replication, options)?, false),
+                };
+                let readings = self.gauges.iter().map(|gauge| gauge.read(&record));
+                Ok(Vec::from_iter(readings.map(|it| if is_storm { it.map(Reading::of_run_cut_short) } else { it })))
             })
         };
         let first = run_pairs(&Vec::from_iter((0..removals.len()).map(|removal| (removal, 0))))?;
@@ -180,16 +201,69 @@ impl Experimenter<'_> {
     }
 }
 
-/// Returns the reading of each gauge in one run, which is simulated unless the store has it.
-fn read_run(
-    model: &Arc<Model>,
-    replication: u32,
-    gauges: &[Gauge],
-    runner: &Runner<'_>,
-) -> Result<Readings, StudyError> {
-    let options = runner.options;
+/// Returns the record of one run, which is simulated unless the store has it.
+fn whole_run(model: &Arc<Model>, replication: u32, options: &RunOptions<'_>) -> Result<DetailedRecord, StudyError> {
     let stored = options.finished.map(|store| store.runs_of(model, options.seed));
     let cache = stored.as_ref().map(|stored| stored as &dyn RunCache<DetailedRecord>);
-    let record = recorded::<ModelRun>((model, options.seed), replication, cache, options.stop)?;
-    Ok(gauges.iter().map(|gauge| gauge.read(&record)).collect())
+    recorded::<ModelRun>((model, options.seed), replication, cache, options.stop)
+}
+
+/// Returns the record of one run, and whether it was cut short because it made more than `retries_max` retries. A remedy
+/// can start a retry storm, and simulating that to its end would take longer than all other runs together.
+fn run_unless_retries_exceed(
+    model: &Arc<Model>,
+    replication: u32,
+    retries_max: u64,
+    options: &RunOptions<'_>,
+) -> Result<(DetailedRecord, bool), StudyError> {
+    let stored = options.finished.map(|store| store.runs_of(model, options.seed));
+    // The store must not decide the result, so it supplies only a run that cannot have exceeded the limit.
+    if let Some(record) = stored.as_ref().and_then(|stored| stored.find(replication))
+        && record.details.work <= retries_max
+    {
+        return Ok((record, false));
+    }
+    match run_within_limit(model, replication, options, |run| retried_attempts(run) > retries_max)? {
+        LimitedRun::CutShort(run) => Ok((run.finish_detailed(), true)),
+        LimitedRun::Complete(run) => {
+            let record = run.finish_detailed();
+            if let Some(what) = record.contradiction() {
+                return Err(StudyError::Contradiction { replication, what });
+            }
+            if let Some(stored) = &stored {
+                stored.keep(replication, &record);
+            }
+            Ok((record, false))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Simulation;
+
+    #[test]
+    fn only_a_run_with_too_many_retries_is_cut_short() {
+        let (model, options) = (Arc::new(Simulation::new("retry-storm").load().unwrap()), RunOptions::default());
+        let whole = whole_run(&model, 0, &options).unwrap();
+
+        let (record, is_cut_short) = run_unless_retries_exceed(&model, 0, whole.details.work, &options).unwrap();
+        assert!(!is_cut_short);
+        assert_eq!(record.measures, whole.measures);
+
+        let (record, is_cut_short) = run_unless_retries_exceed(&model, 0, 1_000, &options).unwrap();
+        assert!(is_cut_short);
+        assert!(record.details.work < whole.details.work / 2);
+    }
+
+    #[test]
+    fn run_can_be_cut_short_before_or_during_its_fault() {
+        let model = Arc::new(Simulation::new("az-failure").load().unwrap());
+        for work in [0, 10_000] {
+            let run = run_within_limit(&model, 0, &RunOptions::default(), |run| run.work() > work).unwrap();
+            let LimitedRun::CutShort(run) = run else { panic!("the run has more than {work} events") };
+            assert!(run.finish_detailed().details.work > work);
+        }
+    }
 }

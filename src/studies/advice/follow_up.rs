@@ -6,6 +6,7 @@
 
 use super::advisor::confirmation_seed;
 use super::experiment;
+use super::limited_run::{LimitedRun, run_within_limit};
 use crate::runs::Runner;
 use crate::runs::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
 use crate::studies::shared::fixes::acceptance::TestedFix;
@@ -20,12 +21,11 @@ use crate::{Report, RunOptions, RunResults, StoppingRule};
 use reports::internal::answer::{ShortAnswer, format_names};
 use reports::internal::judge_deciding;
 use reports::{Figure, Fix, Question, TrialSummary, VerdictStatus};
+use sim_eks::Model;
 use sim_eks::record::{SERVICES_DOWN, SERVICES_OVER_LIMIT};
-use sim_eks::{Model, Run};
 use sim_study::internal::RunStatus;
-use sim_study::{Estimate, Objective, ReplicableModel, StudyError};
+use sim_study::{Estimate, Objective, StudyError};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// The budget for repeating the faults in the other zones, in simulated events. The search for a fix has a separate
 /// budget of the same size. Simulating this many events takes a second or two.
@@ -35,9 +35,6 @@ const EVENT_BUDGET: u64 = 12_000_000;
 const FOLLOW_UP_RUNS: u32 = 6;
 /// The number of drawbacks that the suggested fix states. A drawback with something to check first is always stated.
 const STATED_DRAWBACKS_MAX: usize = 2;
-/// The number of time slices into which a single run is divided. Cancellation and the event budget are checked once per
-/// slice.
-const TIME_SLICES: u32 = 100;
 
 /// Adds follow-up runs to a report: it repeats the faults in the other zones, and searches for a fix if an objective is
 /// missed or a service goes down. The results are stored in [`RunResults::follow_up`].
@@ -80,7 +77,7 @@ pub fn follow_up_report(
     }
     for objective in &missed {
         let Some(replication) = worst_replication_to_rerun(report, objective) else { continue };
-        if let Some(run) = run_with_event_limit(&model, replication, u64::MAX, options)? {
+        if let LimitedRun::Complete(run) = run_within_limit(&model, replication, options, |_| false)? {
             report.add_missed_run(run.finish_detailed());
         }
     }
@@ -111,7 +108,10 @@ fn first_run_event_count(
 ) -> Result<Option<u64>, StudyError> {
     let first = report.detailed_records().into_iter().find(|record| record.replication == 0);
     match first.map(|record| record.details.work).filter(|work| *work > 0) {
-        None => Ok(run_with_event_limit(model, 0, EVENT_BUDGET / 2, options)?.map(|mut run| run.work())),
+        None => match run_within_limit(model, 0, options, |run| run.work() > EVENT_BUDGET / 2)? {
+            LimitedRun::Complete(mut run) => Ok(Some(run.work())),
+            LimitedRun::CutShort(_) => Ok(None),
+        },
         known => Ok(known),
     }
 }
@@ -136,28 +136,6 @@ fn worst_replication_to_rerun(results: &RunResults, objective: &Objective) -> Op
     let badness = |value: f64| if objective.is_upper() { value } else { -value };
     let worst = misses.iter().max_by(|(_, a), (_, b)| badness(*a).total_cmp(&badness(*b)));
     worst.filter(|_| !is_recorded).map(|(run, _)| *run)
-}
-
-/// Runs one replication to its end. Returns `None` if the replication needs more than `events` simulated events.
-fn run_with_event_limit(
-    model: &Arc<Model>,
-    replication: u32,
-    events: u64,
-    options: &RunOptions<'_>,
-) -> Result<Option<Run>, StudyError> {
-    let mut run = Run::of_model(model, options.seed, replication);
-    let slices = (1..TIME_SLICES)
-        .map(|slice| sim_kernel::SimTime::ZERO + model.duration.scaled(f64::from(slice) / f64::from(TIME_SLICES)));
-    for until in slices.chain([model.end()]) {
-        if options.stop.load(Ordering::Relaxed) {
-            return Err(StudyError::Interrupted);
-        }
-        run.run_until(until).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
-        if run.work() > events {
-            return Ok(None);
-        }
-    }
-    Ok(Some(run))
 }
 
 fn run_exact_replications(model: &Arc<Model>, runs: u32, options: &RunOptions<'_>) -> Result<Trial, StudyError> {

@@ -1,5 +1,6 @@
 //! Counts what this process has simulated, for `--stats`. Runs only add to the totals, and never read them.
 
+use super::Run;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -24,4 +25,10 @@ impl Effort {
         RUNS.fetch_add(1, Relaxed);
         REQUESTS.fetch_add(requests, Relaxed);
     }
+}
+
+/// Returns the number of times that a run's stated requests and calls have been retried so far.
+pub fn retried_attempts(run: &mut Run) -> u64 {
+    let [_, retried, _] = run.sent_retried_and_extrapolated();
+    retried
 }

@@ -41,6 +41,13 @@ pub(super) struct Reading {
     never_ends: bool,
 }
 
+impl Reading {
+    /// Marks a reading whose run was stopped while the harm went on. Such a run never shows that a change helps.
+    pub fn of_run_cut_short(self) -> Reading {
+        Reading { meets_target: false, is_unfinished: true, never_ends: true, ..self }
+    }
+}
+
 impl Gauge {
     /// Returns `None` for an objective of a variant, or one without a diagnosis.
     pub fn new(objective: &Objective, report: &Report) -> Option<Gauge> {
@@ -199,6 +206,12 @@ mod tests {
     fn outage_that_only_begins_later_is_no_help() {
         let endless = pair(540.0, 180.0).map(|it| Reading { is_unfinished: true, never_ends: true, ..it });
         assert_eq!(effect(&[endless]), Effect::DoesNotHelp);
+    }
+
+    #[test]
+    fn run_that_was_cut_short_is_no_help() {
+        let [with, without] = pair(500.0, 3.0);
+        assert_eq!(effect(&[[with, without.of_run_cut_short()]]), Effect::DoesNotHelp);
     }
 
     #[test]

@@ -37,8 +37,9 @@ pub(crate) fn apply(network: &Fields, vpc: &mut Network, errors: &mut Errors) {
 pub(crate) fn secure_nodes(group: &Fields, name: &str, managed: bool, vpc: &mut Network) -> Vec<usize> {
     let texts = |key| group.texts(key).into_iter().flatten().map(|it| it.text.as_str());
     let attached = texts("attached_security_groups").map(|name| vpc.ensure_security_group(name)).collect();
-    let ssh =
-        texts("ssh_from").map(|it| it.parse().map_or_else(|_| Peer::Group(vpc.ensure_security_group(it)), Peer::Cidr)).collect();
+    let ssh = texts("ssh_from")
+        .map(|it| it.parse().map_or_else(|_| Peer::Group(vpc.ensure_security_group(it)), Peer::Cidr))
+        .collect();
     let [with_shared, with_local] =
         ["shared_security_group", "local_security_group"].map(|key| group.flag(key) != Some(&false));
     vpc.secure_nodes(name, &NodeSecurity { managed, attached, with_shared, with_local, ssh })
