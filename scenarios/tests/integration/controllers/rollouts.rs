@@ -195,3 +195,17 @@ fn pod_kill_can_shorten_the_grace_period() {
         assert_within(run(&manifests, 100, &fault).metric("workload.recovery"), low, high);
     }
 }
+
+#[test]
+fn healthy_webhook_admits_a_release_with_and_without_fast_paths() {
+    for exact in [false, true] {
+        let tables = format!(
+            r#"exact = {exact}
+deployments = [{{ name = "web", replicas = 3 }}, {{ name = "guard", replicas = 2 }}]
+webhooks = [{{ name = "guard", deployment = "guard", reviews = "releases", releases = ["default/web"] }}]
+{UPDATE}"#
+        );
+        let outcome = run("", 60, &tables);
+        assert_eq!(outcome.event_times("deployment/updated"), [10.0], "exact = {exact}");
+    }
+}

@@ -21,7 +21,6 @@ use crate::engine::event::steps::RequestStep;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::world::World;
 use crate::fault::Target;
-use crate::ids::ApiServerId;
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime, StreamId};
@@ -75,7 +74,7 @@ impl World {
     /// Returns whether a webhook responds in time to the call that a release makes through any API server.
     fn answers_release(&self, webhook: usize, step_index: u32) -> bool {
         let fraction = self.key.draw(RELEASE_CALL_STREAM, u64::from(step_index), webhook as u64).uniform();
-        let mut servers = (0..self.api_fast_path.servers.len() as u16).map(ApiServerId);
+        let mut servers = self.api.server_ids();
         let is_reachable = match self.api.webhooks.backend(webhook, fraction) {
             Backend::Outside => true,
             Backend::Nobody => false,
