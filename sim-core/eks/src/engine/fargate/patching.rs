@@ -35,6 +35,8 @@ impl FargatePatch {
     /// Starts to patch the next zone, and returns that zone's sequence number and micro-VMs. If no zone is left, ends
     /// the patching and returns `None`.
     pub fn next_zone(&mut self) -> Option<(u32, Vec<NodeId>)> {
+        // A zone ends with its last micro-VM, so a zone that has already lost all of them would never end.
+        self.remaining_zones.retain(|zone| !zone.is_empty());
         let Some(zone) = self.remaining_zones.pop_front() else {
             self.is_under_way = false;
             return None;
@@ -82,6 +84,20 @@ mod tests {
         assert!(!patch.forget_micro_vm(b), "the zone has already timed out");
         assert_eq!(patch.next_zone(), Some((2, vec![c])));
         assert!(patch.forget_micro_vm(c));
+        assert_eq!((patch.next_zone(), patch.is_under_way()), (None, false));
+    }
+
+    #[test]
+    fn zone_whose_micro_vms_end_before_its_turn_is_skipped() {
+        let [a, b, c, d] = [0, 1, 2, 3].map(NodeId);
+        let mut patch = FargatePatch::default();
+        patch.start(vec![vec![a], vec![b], vec![c], vec![d]], None);
+        patch.next_zone();
+        for node in [b, d, a] {
+            patch.forget_micro_vm(node);
+        }
+        assert_eq!(patch.next_zone(), Some((2, vec![c])));
+        patch.forget_micro_vm(c);
         assert_eq!((patch.next_zone(), patch.is_under_way()), (None, false));
     }
 }
