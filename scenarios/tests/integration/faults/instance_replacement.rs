@@ -116,3 +116,17 @@ deployments = [{{ name = 'web', replicas = 2 }}]\n"
     });
     assert!(matches!(elections.concat()[..], [at] if (75.0..79.0).contains(&at)), "{elections:?}");
 }
+
+/// Zone a's etcd member is replaced in another zone, which then has two members. That zone fails after zone a is back.
+#[test]
+fn etcd_journal_survives_the_loss_of_a_zone_with_two_members() {
+    let settings = format!(
+        "{MANAGED_NODES}parameters.etcd = {{ backend = 'journal', detection = '30s', launch_time = '30s', home_after = '1h' }}\n"
+    );
+    for zone in ["b", "c"] {
+        let second = format!("zone.power_loss zone = '{zone}', at = '12m'");
+        let record = run_with(15, &settings, &["zone.power_loss zone = 'a', at = '1m', duration = '7m'", &second]);
+        assert_eq!(event_times(&record, "etcd/replaced").first(), Some(&90.0), "zone {zone}");
+        assert_eq!(event_times(&record, "etcd/no-journal").first(), None, "zone {zone}");
+    }
+}

@@ -10,9 +10,11 @@
 
 use super::request::rng_for_attempt;
 use crate::api_op::WorkKind;
+use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::api_server::requests::LogEntryState;
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
+use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimTime, StreamId};
 
@@ -25,7 +27,7 @@ impl World {
     /// Handles a request that has reached a running etcd member, in a cluster that uses the EKS journal backend instead
     /// of Raft.
     pub(super) fn on_journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let zones = self.etcd.raft.ids().map(|member| self.etcd.zone_of(member));
+        let zones = (0..CONTROL_PLANE_ZONES).map(ZoneId);
         if zones.filter(|zone| self.zones.has_power(*zone)).count() < JOURNAL_QUORUM {
             let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
                 "etcd request times out: the journal is unavailable because two zones are down".to_owned()
