@@ -105,3 +105,16 @@ fn zonal_shift_timeline_does_not_depend_on_the_order_of_simultaneous_events() {
     let shuffled = scenario.clone().with_engine_modes(|modes| modes.shuffle_ties = true);
     assert_eq!(scenario.run_to_end().timeline, shuffled.run_to_end().timeline);
 }
+
+/// Zone b fails during the autoshift away from zone a, and stays down.
+#[test]
+fn autoshift_moves_to_a_second_impaired_zone_when_the_first_recovers() {
+    let record = with_zonal_shift_enabled(base_scenario(6))
+        .with_zone_a_outage()
+        .at(30, Change::ZonePowerLoss { zone: ZoneId(1), lasts: None })
+        .with_duration_minutes(60)
+        .run_to_end();
+    let first_ends = find_timeline_event(&record, "group/shift-ends eu-west-1a").expect("zone a recovers");
+    let second_begins = find_timeline_event(&record, "group/shift eu-west-1b").expect("a second autoshift");
+    assert_eq!(second_begins.first, first_ends.first);
+}

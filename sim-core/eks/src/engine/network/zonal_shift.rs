@@ -17,7 +17,8 @@ pub struct ZonalShift {
     pub story: Cause,
     /// The zone of the manual shift, and the index of the scenario step that started it.
     manual_shift: Option<(ZoneId, u32)>,
-    autoshift: Option<ZoneId>,
+    /// The zones that AWS considers impaired, in the order of detection. The autoshift is away from the first.
+    detected_zones: Vec<ZoneId>,
     /// The zone of each active zone fault, and the index of the scenario step that started it.
     zone_faults: Vec<(ZoneId, u32)>,
     cordoned_nodes: Vec<NodeId>,
@@ -26,7 +27,7 @@ pub struct ZonalShift {
 impl ZonalShift {
     /// Returns the zone that the cluster is shifted away from.
     pub fn away_from(&self) -> Option<ZoneId> {
-        self.manual_shift.map(|(zone, _)| zone).or(self.autoshift)
+        self.manual_shift.map(|(zone, _)| zone).or(self.detected_zones.first().copied())
     }
 
     /// Starts a manual shift. Returns false if another manual shift is active.
@@ -54,13 +55,13 @@ impl ZonalShift {
     }
 
     /// Starts an autoshift if `zone` is impaired and no autoshift is active. Ends the autoshift away from `zone` if the
-    /// zone has recovered.
+    /// zone has recovered. A zone that is found impaired during another zone's autoshift gets its own when that ends.
     pub fn update_autoshift(&mut self, zone: ZoneId) {
         let is_impaired = self.zone_faults.iter().any(|(impaired, _)| *impaired == zone);
-        match self.autoshift {
-            None if is_impaired => self.autoshift = Some(zone),
-            Some(away) if away == zone && !is_impaired => self.autoshift = None,
-            _ => {}
+        if !is_impaired {
+            self.detected_zones.retain(|detected| *detected != zone);
+        } else if !self.detected_zones.contains(&zone) {
+            self.detected_zones.push(zone);
         }
     }
 
