@@ -209,3 +209,21 @@ webhooks = [{{ name = "guard", deployment = "guard", reviews = "releases", relea
         assert_eq!(outcome.event_times("deployment/updated"), [10.0], "exact = {exact}");
     }
 }
+
+#[test]
+fn hpa_measures_the_pods_that_an_update_created() {
+    for kind in ["Deployment", "StatefulSet"] {
+        let tables = format!(
+            r#"deployments = [
+  {{ name = "web", kind = "{kind}", replicas = 2, cpu = "100m", load = "100m", hpa_max = 20, hpa_target = "50%" }},
+]
+changes = [
+  {{ kind = "deployment.update", deployment = "web", at = "10s" }},
+  {{ kind = "workload.load", deployment = "web", cpu = "200m", at = "3m" }},
+]"#
+        );
+        let outcome = run("", 360, &tables);
+        let scaling = outcome.first_event_text("deployment/autoscaled");
+        assert!(scaling.ends_with("from 2 to 4 pods"), "{kind}: {scaling}");
+    }
+}

@@ -35,9 +35,7 @@ impl World {
     /// Syncs a ReplicaSet. Returns `true` if the sync has sent API requests and has to wait for their responses.
     pub(super) fn sync_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let burst = self.model.parameters.controllers.replica_set_burst as u32;
-        let pods = &self.cluster.pods;
-        self.cluster.replica_sets[set.index()]
-            .prune_pods(|pod| matches!(pods[pod.index()].object(), PodObjectState::Gone | PodObjectState::Finished));
+        prune_pod_list(&mut self.cluster, set);
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let list_pods = |cluster: &ClusterState| cluster.replica_sets[set.index()].pods().to_vec();
         let ready_but_unavailable = self.controller_timers().count_ready_but_unavailable_pods(
@@ -252,4 +250,11 @@ impl WorkloadUpdater<'_> {
         let desired = self.cluster.deployments[workload.index()].desired_replicas().saturating_sub(1);
         self.record_desired_replicas(now, workload, desired, cause);
     }
+}
+
+/// Lets a ReplicaSet or StatefulSet drop the pods that are gone or finished from its pod list.
+pub(super) fn prune_pod_list(cluster: &mut ClusterState, set: ReplicaSetId) {
+    let pods = &cluster.pods;
+    cluster.replica_sets[set.index()]
+        .prune_pods(|pod| matches!(pods[pod.index()].object(), PodObjectState::Gone | PodObjectState::Finished));
 }

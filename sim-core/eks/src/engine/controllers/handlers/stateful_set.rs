@@ -9,6 +9,7 @@
 //! removed. This controller reuses the ReplicaSet controller's code to create pods in batches and to update the status.
 
 use super::deployment::WorkloadUpdater;
+use super::replica_set::prune_pod_list;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
@@ -27,6 +28,7 @@ impl World {
     pub(super) fn sync_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let workload = self.cluster.replica_sets[set.index()].deployment;
         let index = self.cluster.stateful_set_index(workload).expect("the workload is a StatefulSet");
+        prune_pod_list(&mut self.cluster, set);
         let list_pods = |cluster: &ClusterState| cluster.stateful_sets[index].pods().collect();
         let ready_but_unavailable = self.controller_timers().count_ready_but_unavailable_pods(
             now,
@@ -79,6 +81,7 @@ impl World {
         let mut new = Pod::new(workload, number, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
+        self.cluster.replica_sets[set.index()].track_pod(pod);
         self.pod_admission().initialize_new_pod(now, pod, calendar);
         self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
