@@ -158,17 +158,9 @@ impl Experimenter<'_> {
         let zones = Vec::from_iter(removals.iter().map(|it| models_per_fault_zone(&it.model, collection(&it.model))));
         let run_pairs = |jobs: &[(usize, usize)]| {
             self.runner.parallel_map(jobs, |&(removal, pair)| {
-                let OriginalRun { replication, zone, work, .. } = self.originals[pair];
-                let model = zones[removal].get(zone).unwrap_or(&zones[removal][0]);
-                let options = self.runner.options;
-                let (record, is_storm) = match removals[removal].suspect {
-                    Suspect::Setting { .. } => {
-                        run_unless_retries_exceed(model, replication, work.max(RETRY_STORM_MIN), options)?
-                    }
-                    _ => (whole_run(model, replication, options)?, false),
-                };
-                let readings = self.gauges.iter().map(|gauge| gauge.read(&record));
-                Ok(Vec::from_iter(readings.map(|it| if is_storm { it.map(Reading::of_run_cut_short) } else { it })))
+                let original = &self.originals[pair];
+                let model = zones[removal].get(original.zone).unwrap_or(&zones[removal][0]);
+                self.read_run_without(&removals[removal].suspect, model, original)
             })
         };
         let first = run_pairs(&Vec::from_iter((0..removals.len()).map(|removal| (removal, 0))))?;
@@ -186,6 +178,29 @@ impl Experimenter<'_> {
             self.add_trials(&removal.suspect, &runs);
         }
         Ok(())
+    }
+
+    /// Repeats the `original` run with `model`, which lacks the `suspect`, and returns the reading of each gauge.
+    fn read_run_without(
+        &self,
+        suspect: &Suspect,
+        model: &Arc<Model>,
+        original: &OriginalRun,
+    ) -> Result<Readings, StudyError> {
+        let (replication, options) = (original.replication, self.runner.options);
+        let (record, is_storm) = match suspect {
+            Suspect::Setting { .. } => {
+                run_unless_retries_exceed(model, replication, original.work.max(RETRY_STORM_MIN), options)?
+            }
+            _ => (whole_run(model, replication, options)?, false),
+        };
+        let mut readings = Vec::from_iter(self.gauges.iter().map(|gauge| gauge.read(&record)));
+        if is_storm {
+            for (reading, original) in readings.iter_mut().zip(&original.readings) {
+                *reading = original.map(|original| Reading::of_retry_storm(original, *reading));
+            }
+        }
+        Ok(readings)
     }
 
     /// Adds a trial for each gauge that has something to measure without the suspect.

@@ -39,12 +39,15 @@ pub(super) struct Reading {
     is_unfinished: bool,
     /// Whether it goes on in full. A lower value then only shows that it began later.
     never_ends: bool,
+    is_retry_storm: bool,
 }
 
 impl Reading {
-    /// Marks a reading whose run was stopped while the harm went on. Such a run never shows that a change helps.
-    pub fn of_run_cut_short(self) -> Reading {
-        Reading { meets_target: false, is_unfinished: true, never_ends: true, ..self }
+    /// Returns the reading of a run that was stopped in a retry storm. `partial` is what it had measured by then. The storm
+    /// goes on, so it is taken to do at least the harm of the `original` run.
+    pub fn of_retry_storm(original: Reading, partial: Option<Reading>) -> Reading {
+        let worse = partial.filter(|it| it.harm > original.harm).unwrap_or(original);
+        Reading { meets_target: false, is_unfinished: true, never_ends: true, is_retry_storm: true, ..worse }
     }
 }
 
@@ -97,6 +100,7 @@ impl Gauge {
             meets_target,
             is_unfinished: is_cut_short,
             never_ends: is_cut_short,
+            is_retry_storm: false,
         })
     }
 
@@ -126,6 +130,7 @@ impl Service {
             meets_target: downtime.is_none_or(|it| it.status == LimitStatus::Within),
             is_unfinished: never_ends || requests.is_some_and(|it| it.is_losing_at_end),
             never_ends,
+            is_retry_storm: false,
         }
     }
 }
@@ -138,7 +143,7 @@ pub(super) fn is_decided_by([with, without]: [Reading; 2], originals: &[Reading]
     let is_beyond_chance = always_misses && without.harm < CLEARLY_LESS * least * least / most;
     let is_the_same = (ABOUT_THE_SAME * with.harm..=with.harm / ABOUT_THE_SAME).contains(&without.harm);
     let is_far_worse = CLEARLY_LESS * without.harm > most * most / least;
-    is_beyond_chance || is_far_worse || is_the_same && !without.meets_target
+    without.is_retry_storm || is_beyond_chance || is_far_worse || is_the_same && !without.meets_target
 }
 
 /// Sums up pairs of runs, each with the suspect and without it.
@@ -183,6 +188,7 @@ mod tests {
             meets_target: harm <= 60.0,
             is_unfinished: false,
             never_ends: false,
+            is_retry_storm: false,
         })
     }
 
@@ -209,9 +215,15 @@ mod tests {
     }
 
     #[test]
-    fn run_that_was_cut_short_is_no_help() {
-        let [with, without] = pair(500.0, 3.0);
-        assert_eq!(effect(&[[with, without.of_run_cut_short()]]), Effect::DoesNotHelp);
+    fn retry_storm_is_no_help_however_little_harm_it_had_done_when_it_was_stopped() {
+        let [original, early] = pair(500.0, 3.0);
+        for partial in [None, Some(early), Some(pair(0.0, 600.0)[1])] {
+            let runs = [original, Reading::of_retry_storm(original, partial)];
+            let trial = trial(Suspect::AllTriggers, &[runs]);
+            assert_eq!(trial.effect, Effect::DoesNotHelp);
+            assert!(trial.harm_left >= 1.0);
+            assert!(is_decided_by(runs, &pair(300.0, 900.0), true));
+        }
     }
 
     #[test]
