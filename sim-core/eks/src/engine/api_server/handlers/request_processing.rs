@@ -18,7 +18,6 @@ use crate::engine::api_server::watchers::server_notifying_kubelet;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
-use crate::parameters::ApiServerParameters;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
@@ -219,7 +218,9 @@ impl World {
     ) {
         let parameters = &self.model.parameters;
         let decoding = op.caching_cpu(self.request_costs().object_bytes(caller, op), parameters);
-        let ApiServerParameters { watch_event_cpu, watch_batch_cpu, wake_up_cpu, .. } = parameters.api_server;
+        let watch_event_cpu = parameters.api_server.watch_event_cpu;
+        let watch_batch_cpu = parameters.api_server.watch_batch_cpu;
+        let wake_up_cpu = parameters.api_server.wake_up_cpu;
         let kubelet_server = server_notifying_kubelet(&self.cluster, &self.clients, op);
         let resource = op.resource();
         let mut lagging = Vec::new();
