@@ -9,6 +9,7 @@ use crate::support::TestDir;
 use ekssim::studies::Source;
 use ekssim::{RunOptions, StoppingRule, study_model};
 use scenarios::{Extras, Filenames, Suite, import};
+use sim_eks::plan::traffic::Demand;
 use std::path::PathBuf;
 
 /// One test case for each benchmark scenario. The fields are the scenario's name, an architecture that meets its
@@ -108,4 +109,17 @@ fn first_image_pulls_of_a_short_run_are_not_billed_for_a_month() {
                 --set network.family=IPv4 --objective cost.month.total<=35000";
     let (code, out, errors) = TestDir::new().run(line);
     assert_eq!(code, 0, "{out}{errors}");
+}
+
+#[test]
+fn surge_of_a_built_in_scenario_starts_from_the_peak_of_a_daily_curve() {
+    let path = PathBuf::from(format!("{}/examples/three-tier/design.toml", env!("CARGO_MANIFEST_DIR")));
+    let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();
+    let source = Source { extras: Extras { imported: Some(&imported), ..Extras::default() }, ..Source::default() };
+    for scenario in ["suite-2/peak-sold-out", "suite-2/peak-nat-lost", "suite-2/peak-allow-list"] {
+        let model = source.model(scenario, &[]).unwrap();
+        let Demand::Open { rates, period: None, .. } = &model.traffic.sources[0].demand else { panic!("{scenario}") };
+        assert_eq!(Vec::from_iter(rates.iter().map(|(_, rate)| *rate)), [15.0, 45.0], "{scenario}");
+    }
+    source.model("retry-storm", &[]).unwrap();
 }

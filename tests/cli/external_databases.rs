@@ -172,3 +172,44 @@ fn database_scenario_reports_database_downtime_and_client_errors_separately() {
     }
     assert!(columns[1].1 < 300.0 && columns[2].1 < 300.0, "{columns:?}");
 }
+
+/// A public service whose every request needs a database. The zone of the primary is not stated.
+fn design_with_database() -> TestDir {
+    let dir = TestDir::new();
+    assert_eq!(dir.run("init --replicas 6 --rate 5/s").0, 0);
+    let database =
+        "[[dependencies]]\nname = 'db'\ntype = 'rds-multi-az'\n[[calls]]\nfrom = 'web'\nto = 'db'\ntimeout = '1s'\n";
+    dir.write("design.toml", &(dir.read("design.toml") + database));
+    dir
+}
+
+#[test]
+#[ignore = "slow"]
+fn failover_in_an_unknown_zone_is_not_averaged_away() {
+    let dir = design_with_database();
+    // The failover takes about 90 s, or 2.7 % of the run. In one given zone, it happens in a third of the runs.
+    let cases = [
+        ("dependency.db.downtime<=1m", 99),
+        ("traffic.availability>=98%", 99),
+        ("traffic.error_burst<=70s", 99),
+        ("dependency.db.downtime<=3m", 0),
+        ("traffic.availability>=95%", 0),
+    ];
+    for (objective, expected) in cases {
+        let (code, out, err) =
+            dir.run(&format!("run zone-outage design.toml --objective {objective} --sensitivity off --brief"));
+        assert_eq!(code, expected, "{objective}: {out}{err}");
+        assert!(code != 0 || out.starts_with("MET"), "{objective}: {out}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn size_excuses_a_failover_unless_a_limit_is_stated() {
+    let dir = design_with_database();
+    let size = "size design.toml --set dependencies.db.zone=a --nodes 6 --brief";
+    let (code, out, err) = dir.run(size);
+    assert!(code == 0 && out.starts_with("MET"), "{out}{err}");
+    let (code, out, err) = dir.run(&format!("{size} --set service_limits.public=30s"));
+    assert!(code == 99 && out.starts_with("MISSED"), "{out}{err}");
+}

@@ -118,6 +118,15 @@ pub(crate) fn build(
     })
 }
 
+/// Returns whether the user's files and settings have both traffic and a dependency that could fail over.
+fn may_lose_requests_in_failover(tables: Option<&Item>, sets: &[set_overrides::KeyOverride]) -> bool {
+    let stated = |key: &str| tables.and_then(|tables| tables.list(key)).unwrap_or_default();
+    let is_set = |key: &str| sets.iter().any(|set| set.segments[0] == key && set.value != "null");
+    let has_traffic = !stated("traffic").is_empty() || is_set("traffic");
+    let has_zone = |dependency: &Item| dependency.text("type") != Some("regional");
+    has_traffic && (stated("dependencies").iter().any(has_zone) || is_set("dependencies"))
+}
+
 /// Like [`build`], for a scenario that is already parsed and adapted to the user's cluster.
 fn build_from_tree(
     source: &ScenarioSource,
@@ -141,6 +150,13 @@ fn build_from_tree(
     let mut user_tables = overrides.imported.map(|it| {
         traffic::measured_traffic::without_overridden_measurements(it.tables, &scenario_tree, &overrides.scenario_keys)
     });
+    if let Some(tables) = user_tables.as_mut().filter(|_| source.is_built_in()) {
+        traffic::surge_on_curve::hold_curves_at_peak(&scenario_tree, tables, &mut notes);
+    }
+    if source.is_about_capacity() && may_lose_requests_in_failover(user_tables.as_deref(), &overrides.scenario_keys) {
+        // No size shortens a failover, and only the service limits can tell it from a lack of capacity.
+        scenario_tree.set("service_limits", Item { line: scenario_tree.line, node: tree::Node::Flag(true) });
+    }
     if let Some(tables) = user_tables.as_mut().filter(|tables| tables.get("service_limits").is_some())
         && !source.accepts_service_limits(&scenario_tree, tables, &overrides.scenario_keys)
     {

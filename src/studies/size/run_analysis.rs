@@ -258,13 +258,15 @@ fn rejection_reason_for_capacity_shortage(
 ) -> RejectionReason {
     let mut check = CapacityCheck::of(&candidate.model);
     let node_counts = check.configured_node_counts(&candidate.sized_groups);
-    let after_loss = has_zone_failure(&candidate.model).then(|| check.shortage_after_zone_loss(&node_counts)).flatten();
-    let shortage = after_loss.or_else(|| {
+    // An HPA that adds a pod after a zone's loss is far from its maximum, so that maximum would explain nothing.
+    let shortage = if has_zone_failure(&candidate.model) {
+        check.shortage_after_zone_loss(&node_counts)
+    } else {
         let replicas = peak_replicas(&check);
         check.capacity.pods.iter_mut().zip(replicas).for_each(|(pods, count)| pods.replicas = count);
-        let shortage = check.find_shortage(&node_counts)?;
-        Some(RejectionReason::new(shortage.key, format!("at peak replicas, {}", shortage.text)))
-    });
+        let shortage = check.find_shortage(&node_counts);
+        shortage.map(|it| RejectionReason::new(it.key, format!("at peak replicas, {}", it.text)))
+    };
     match shortage {
         Some(shortage) => shortage.because(cause),
         None => {

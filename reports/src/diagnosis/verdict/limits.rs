@@ -2,7 +2,9 @@
 
 use sim_eks::internal::HarmKind;
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_eks::record::{SERVICE_RECOVERY, SERVICES_OVER_LIMIT, is_about_service_graph};
+use sim_eks::record::{
+    SERVICE_RECOVERY, SERVICES_OVER_LIMIT, is_about_dependencies, is_about_requests, is_about_service_graph,
+};
 use sim_study::{Better, Decision, Findings, InterimAnalysis, Objective};
 
 /// The metric that [`SERVICE_RECOVERY`] replaces in a scenario with service limits.
@@ -19,7 +21,8 @@ pub fn is_limit(objective: &Objective) -> bool {
 }
 
 /// Returns whether an objective is judged by the worst zone failure for each placement. These are the objectives on how
-/// long something is down or short of replicas, which one zone's mean would dilute with the runs that it does not hit.
+/// long something is down or short of replicas, and on how many requests fail. One zone's mean would dilute them with the
+/// runs in which that zone does not hold the pod, the volume or the database's primary.
 pub fn is_judged_by_placement(objective: &Objective) -> bool {
     let metric = objective.measure.as_str();
     let is_time = matches!(
@@ -29,7 +32,19 @@ pub fn is_judged_by_placement(objective: &Objective) -> bool {
     let is_about_replicas = metric.starts_with("workload.");
     let bounds_harm = sim_eks::measures::find(metric)
         .is_some_and(|it| it.better == if objective.is_upper() { Better::Down } else { Better::Up });
-    is_limit(objective) || bounds_harm && (is_time || is_about_replicas || is_about_service_graph(metric))
+    let depends_on_placement = is_time
+        || is_about_replicas
+        || is_about_service_graph(metric)
+        || is_about_dependencies(metric)
+        || is_about_failed_requests(metric);
+    is_limit(objective) || bounds_harm && depends_on_placement
+}
+
+/// Returns whether a metric follows from the failures of application requests in an incident, and not from their latency.
+fn is_about_failed_requests(metric: &str) -> bool {
+    const KINDS: [&str; 7] =
+        ["availability", "answered", "failed", "worst_minute", "error_burst", "served_during", "served_after"];
+    is_about_requests(metric) && !is_before_incident(metric) && metric.split('.').any(|part| KINDS.contains(&part))
 }
 
 /// Returns whether the runs were made with service limits.

@@ -211,7 +211,7 @@ fn add_assumption_notes(tables: &[Fields], model: &mut Model, errors: &Errors) {
         if has_zone_fault { DiagnosticKind::Assumption } else { DiagnosticKind::AppliedDefault },
         "zone",
         &|_, dependency| dependency.kind != DependencyKind::Regional && dependency.primary.is_none(),
-        "the zone of NAME's primary is unknown, so each replication picks one at random. Averages include runs in which its zone does not fail",
+        "the zone of NAME's primary is unknown, so each replication picks one at random. A fault in one given zone therefore hits it only in some runs",
     );
     let is_foreign = |name: &str| {
         split_zone(&name.to_ascii_lowercase())

@@ -40,6 +40,7 @@ mod rates_file;
 mod servers;
 pub(super) mod service_limits;
 mod service_map;
+pub(super) mod surge_on_curve;
 mod synthetic;
 mod tail_latency;
 mod target_directory;
@@ -114,7 +115,9 @@ pub(super) fn resolve(
     }
     if plan.has_traffic() && errors.is_empty() {
         // A share of the requests of an incident depends on the length of the run, which its user did not choose.
-        let is_left_to_limits = has_built_in_limits && Spec::of(plan).steps().next().is_some();
+        let excuses_failovers =
+            source.is_about_capacity() && service_limits::are_enabled(file) && !plan.objects.dependencies.is_empty();
+        let is_left_to_limits = excuses_failovers || has_built_in_limits && Spec::of(plan).steps().next().is_some();
         if !is_left_to_limits && !normal_operation::replaces_default_objective(file, plan) {
             add_default_objective(
                 if source.is_about_capacity() { CAPACITY_OBJECTIVE } else { DEFAULT_OBJECTIVE },

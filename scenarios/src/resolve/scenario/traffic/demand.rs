@@ -5,8 +5,8 @@ use super::super::load_start::LoadStart;
 use super::super::run_end::RunEnd;
 use super::rates_file;
 use super::values::{
-    MILLISECOND, MONTH, SECOND, ZERO, is_valid_rate, optional_str, parse_rate, read_duration_in_range,
-    read_request_rate, read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
+    MILLISECOND, MONTH, SECOND, ZERO, optional_str, parse_peak_rate, read_duration_in_range, read_request_rate,
+    read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
 };
 use crate::resolve::peak::hold_percentile;
 use crate::tables::fields::{Errors, Fields};
@@ -151,10 +151,6 @@ fn read_rate_curve(
 }
 
 fn read_peak_rate(fields: &Fields, base: f64, errors: &mut Errors) -> Option<f64> {
-    let parse = |text: &str| match text.strip_suffix('x') {
-        Some(factor) => Some(factor.trim().parse::<f64>().ok()? * base).filter(is_valid_rate),
-        None => parse_rate(text),
-    };
     let expected = format!("a rate such as 600/s or a multiple such as 3x, up to {}/s", Demand::RATE_MAX);
-    read_with_parser(fields, "peak", &expected, parse, errors)
+    read_with_parser(fields, "peak", &expected, |text| parse_peak_rate(text, base), errors)
 }

@@ -67,6 +67,14 @@ pub(super) fn parse_rate(text: &str) -> Option<f64> {
     parse_typed_rate(text).filter(is_valid_rate)
 }
 
+/// Parses a rate, or a multiple of `base` such as `3x`.
+pub(super) fn parse_peak_rate(text: &str, base: f64) -> Option<f64> {
+    match text.strip_suffix('x') {
+        Some(factor) => Some(factor.trim().parse::<f64>().ok()? * base).filter(is_valid_rate),
+        None => parse_rate(text),
+    }
+}
+
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "it is a filter")]
 pub(super) fn is_valid_rate(rate: &f64) -> bool {
     (0.0..=Demand::RATE_MAX).contains(rate)
