@@ -167,3 +167,17 @@ fn objectives_accept_client_names_and_suggest_the_nearest() {
     assert_eq!(code, 2);
     assert!(err.contains("did you mean client.admin.outage"), "{err}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn rule_for_the_group_of_a_declared_client_admits_it_after_the_switch() {
+    let dir = TestDir::new();
+    assert_eq!(dir.run("init --rate 5/s").0, 0);
+    let client = "[[clients]]\nname = 'bastion'\nclass = 'admin'\nplace = 'vpc'\n";
+    let rule = "[[network.security_groups]]\nname = 'ControlPlaneSecurityGroup'\ninbound = ['443 from bastion-sg']\n";
+    for (access, expected) in [(client.to_owned(), 99), (format!("{client}{rule}"), 0)] {
+        dir.write("access.toml", &access);
+        let (code, out, err) = dir.run("run private-endpoint-switch design.toml access.toml --replications 2 --brief");
+        assert_eq!(code, expected, "{access}: {out}{err}");
+    }
+}

@@ -97,9 +97,9 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model, 
     // address. That address is unknown for other networks. Hosts in the VPC use the addresses of the NAT gateways.
     let is_open = network.access.admits_all();
     let has_known_path = |peer: &&Peer| is_open || ranges.is_empty() && is_in_vpc(peer, network);
-    let known_peers = peers.iter().filter(has_known_path);
-    clients.extend(known_peers.filter_map(|peer| private_client(peer, network, &mut connected)));
     let declared: Vec<&Client> = model.clients.iter().filter(|it| !Spec::of(model).is_assumed_client(it)).collect();
+    let known_peers = peers.iter().filter(has_known_path).filter(|peer| !is_group_of_any(peer, &declared));
+    clients.extend(known_peers.filter_map(|peer| private_client(peer, network, &mut connected)));
     // A rule for a private peer does not show that nobody uses the open endpoint any more. Only the user can say so.
     if (is_open || clients.is_empty()) && declared.is_empty() {
         clients.push(if is_open { admin(ANY_INTERNET_CLIENT) } else { host_behind_nat_gateway() });
@@ -154,6 +154,12 @@ fn private_peers(cluster: &Cluster) -> Vec<Peer> {
         }
     }
     peers
+}
+
+/// Returns whether `peer` is a security group of one of `clients`. That client then stands for the hosts in the group.
+fn is_group_of_any(peer: &Peer, clients: &[&Client]) -> bool {
+    let Peer::Group(group) = peer else { return false };
+    clients.iter().any(|it| matches!(&it.place, ClientLocation::Subnet { groups, .. } if groups.contains(group)))
 }
 
 fn admin(name: &str) -> Table {
