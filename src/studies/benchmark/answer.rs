@@ -200,7 +200,7 @@ impl Wording<'_> {
             );
         }
         if ranking.usd.iter().any(|price| *price > ranking.usd[choice]) {
-            return "No more expensive one is shown to be a step up".to_owned();
+            return "None of the more expensive architectures is shown to be better overall".to_owned();
         }
         let cheaper = ranking.by_price.iter().copied().rfind(|it| ranking.usd[*it] < ranking.usd[choice]);
         let Some(cheaper) = cheaper else { return "All cost the same".to_owned() };
@@ -237,9 +237,11 @@ impl Wording<'_> {
         }
         let headings =
             ["architecture", "monthly cost", "time lost a year", "worst stress test", "main cause in the year"];
-        let note = format!(
-            "{TIME_LOST_NOTE} A stress test is a rare event, and its column has the time lost. {YEAR_LEAVES_OUT}."
-        );
+        let on_stress_tests = match ranking.stress_tests.is_empty() {
+            true => "",
+            false => " A stress test is a rare event, and its column has the time lost.",
+        };
+        let note = format!("{TIME_LOST_NOTE}{on_stress_tests} {YEAR_LEAVES_OUT}.");
         Table { note, ..Table::new("architecture", &headings, 1..4, rows) }
     }
 
@@ -257,7 +259,7 @@ impl Wording<'_> {
                 "when {when}, {name} misses a stricter target, which does not decide the choice{}",
                 figures.unwrap_or_default()
             );
-            let remedy = Entry::context(Topic::Question, format!("for when {when}, {fix}"));
+            let remedy = Entry::context(Topic::Question, format!("for the case in which {when}, {fix}"));
             if described == 0 {
                 let problem = Problem { title: capitalized(&text), ..Problem::default() };
                 answer.extend([Entry::problem(problem).only_on_screen(), remedy.about(0)]);

@@ -164,6 +164,10 @@ pub(super) fn add_other_services(answer: &mut ShortAnswer, report: &Report, focu
     let (mut listed, is_other_miss) = (0, super::is_missed(focus));
     while let Some(first @ Harmed { is_over, .. }) = services.first().cloned() {
         let names = Vec::from_iter(services.extract_if(.., |it| it.cause == first.cause).map(|it| it.name));
+        // The explanation of a caller includes that of the service in which the failure starts.
+        if !first.explanation.is_empty() {
+            services.retain(|it| Some(it.name) != first.root || it.is_over && !is_over);
+        }
         let is_leading = listed < LISTED_MAX && (is_over || !is_other_miss && !report.blast_radius.exceeds_a_limit());
         // The service in the headline is explained before any other target.
         let is_first = is_over && listed == 0 && is_other_miss && first.chance >= RARE_CHANCE;
@@ -182,6 +186,8 @@ struct Harmed<'r> {
     chance: f64,
     /// The chain of causes, as sentences. It is empty if only `cause` is known.
     explanation: &'r str,
+    /// The other service in which the failure starts.
+    root: Option<&'r str>,
 }
 
 impl Harmed<'_> {
@@ -194,6 +200,11 @@ impl Harmed<'_> {
             [name] if self.explanation.starts_with(name) => self.explanation.to_owned(),
             [name] if !self.explanation.is_empty() => {
                 format!("{name} is harmed because {}", uncapitalized(self.explanation))
+            }
+            [name, others @ ..] if !self.explanation.is_empty() => {
+                let verb = if others.len() == 1 { "is" } else { "are" };
+                let first = self.describe(&[name]);
+                format!("{first}. {} {verb} harmed in the same way", format_grouped_names(others))
             }
             [name] => format!("{name} is harmed for this reason: {}", self.cause),
             _ => format!("{} are harmed for this reason: {}", format_grouped_names(names), self.cause),
@@ -213,6 +224,7 @@ fn harmed_services(report: &Report) -> Vec<Harmed<'_>> {
                 is_over: false,
                 chance: it.chance(),
                 explanation: "",
+                root: None,
             })
             .collect();
     };
@@ -224,6 +236,7 @@ fn harmed_services(report: &Report) -> Vec<Harmed<'_>> {
             is_over: it.status == LimitStatus::Over,
             chance: it.chance(),
             explanation: &it.explanation,
+            root: it.root.as_deref(),
         })
         .collect()
 }

@@ -250,6 +250,14 @@ fn explain_downtime_from_diagnosis(
         causes.retain(|ranked| ranked.cause != Cause::TargetRegistration);
     }
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
+    // The cause would only repeat the failure.
+    if causes.len() == 1
+        && first.cause == Cause::DependencyFailover
+        && *reason_of(model, root) == DownReason::PrimaryFailover
+    {
+        let source = first.parts[0].source.as_ref().map(|source| format!(" [{source}]"));
+        return format!("{subject} {failure}{}", source.unwrap_or_default());
+    }
     // The texts of these causes already name the service, so they need no introduction.
     let is_self_contained =
         matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone | Cause::BarePod | Cause::DaemonSetNodes)
