@@ -133,6 +133,7 @@ impl Trial {
         let mut worst = zones.remove(0);
         let adopted = zones::copy_worse_verdicts(&mut worst, &zones);
         zones.iter().for_each(|other| zones::copy_worse_request_figures(&mut worst.findings, &other.findings));
+        placements::retest_percentiles(&mut worst.findings, &zones);
         if let Some(by_placement) = by_placement {
             placements::adopt_diagnoses(&mut worst, &zones);
             placements::merge_into(&mut worst.findings, by_placement, &worst.model.objectives);
@@ -260,7 +261,7 @@ pub(crate) struct Task {
     /// Whether the trial has a record and estimates for each case, which is a placement of the control plane. These
     /// take most of its memory.
     pub keeps_case_details: bool,
-    /// Whether every objective takes the worst zone of each placement, and not only limits and times lost.
+    /// Whether every objective takes the worst zone of each placement, and not only those on downtime and failed requests.
     pub judges_all_by_placement: bool,
 }
 

@@ -122,4 +122,9 @@ fn surge_of_a_built_in_scenario_starts_from_the_peak_of_a_daily_curve() {
         assert_eq!(Vec::from_iter(rates.iter().map(|(_, rate)| *rate)), [15.0, 45.0], "{scenario}");
     }
     source.model("retry-storm", &[]).unwrap();
+    for (set, peak) in [("traffic.web.peak=30/s", 30.0), ("traffic.web.rate=8/s", 15.0)] {
+        let model = source.model("suite-2/peak-sold-out", &[set.to_owned()]).unwrap();
+        let Demand::Open { rates, .. } = &model.traffic.sources[0].demand else { panic!("{set}") };
+        assert_eq!(Vec::from_iter(rates.iter().map(|(_, rate)| *rate)), [peak, 3.0 * peak], "{set}");
+    }
 }

@@ -192,6 +192,8 @@ fn failover_in_an_unknown_zone_is_not_averaged_away() {
         ("dependency.db.downtime<=1m", 99),
         ("traffic.availability>=98%", 99),
         ("traffic.error_burst<=70s", 99),
+        ("traffic.latency.p99<=800ms", 99),
+        ("traffic.latency.p50<=800ms", 0),
         ("dependency.db.downtime<=3m", 0),
         ("traffic.availability>=95%", 0),
     ];
@@ -212,4 +214,23 @@ fn size_excuses_a_failover_unless_a_limit_is_stated() {
     assert!(code == 0 && out.starts_with("MET"), "{out}{err}");
     let (code, out, err) = dir.run(&format!("{size} --set service_limits.public=30s"));
     assert!(code == 99 && out.starts_with("MISSED"), "{out}{err}");
+}
+
+#[test]
+fn size_keeps_its_limit_on_time_lost_unless_the_limit_of_a_public_service_replaces_it() {
+    let dir = design_with_database();
+    let imported =
+        scenarios::import(&scenarios::Filenames { paths: &[dir.path().join("design.toml")], ..Default::default() })
+            .unwrap();
+    let extras = scenarios::Extras { imported: Some(&imported), ..Default::default() };
+    let source = ekssim::studies::Source { extras, ..Default::default() };
+    let cases = [
+        ("dependencies.db.type=rds-multi-az", false),
+        ("dependencies.db.type=rds", true),
+        ("traffic.web.via=cluster-ip load_balancers=null", true),
+    ];
+    for (sets, is_kept) in cases {
+        let model = source.model("incidents/capacity", &Vec::from_iter(sets.split(' ').map(str::to_owned))).unwrap();
+        assert_eq!(model.objectives.iter().any(|it| it.measure == "traffic.time_lost"), is_kept, "{sets}");
+    }
 }

@@ -113,18 +113,22 @@ pub(crate) fn build(
 ) -> Result<Model, InputErrors> {
     let mut scenario = source.tables()?;
     example_balancers::remove_for_user_input(&mut scenario, &overrides);
-    example_balancers::build_with_those_that_fit(scenario, |it| {
-        own_cluster::build(source, it, overrides.clone(), hooks)
-    })
-}
-
-/// Returns whether the user's files and settings have both traffic and a dependency that could fail over.
-fn may_lose_requests_in_failover(tables: Option<&Item>, sets: &[set_overrides::KeyOverride]) -> bool {
-    let stated = |key: &str| tables.and_then(|tables| tables.list(key)).unwrap_or_default();
-    let is_set = |key: &str| sets.iter().any(|set| set.segments[0] == key && set.value != "null");
-    let has_traffic = !stated("traffic").is_empty() || is_set("traffic");
-    let has_zone = |dependency: &Item| dependency.text("type") != Some("regional");
-    has_traffic && (stated("dependencies").iter().any(has_zone) || is_set("dependencies"))
+    let build = |scenario| {
+        example_balancers::build_with_those_that_fit(scenario, |it| {
+            own_cluster::build(source, it, overrides.clone(), hooks)
+        })
+    };
+    if !source.is_about_capacity() {
+        return build(scenario);
+    }
+    let model = build(scenario.clone())?;
+    if !traffic::counts_failover_against_capacity(&model) {
+        return Ok(model);
+    }
+    // No size shortens a failover, and only the service limits can tell it from a lack of capacity.
+    scenario.set("service_limits", Item { line: scenario.line, node: tree::Node::Flag(true) });
+    let with_limits = build(scenario)?;
+    Ok(if traffic::counts_failover_against_capacity(&with_limits) { model } else { with_limits })
 }
 
 /// Like [`build`], for a scenario that is already parsed and adapted to the user's cluster.
@@ -151,11 +155,7 @@ fn build_from_tree(
         traffic::measured_traffic::without_overridden_measurements(it.tables, &scenario_tree, &overrides.scenario_keys)
     });
     if let Some(tables) = user_tables.as_mut().filter(|_| source.is_built_in()) {
-        traffic::surge_on_curve::hold_curves_at_peak(&scenario_tree, tables, &mut notes);
-    }
-    if source.is_about_capacity() && may_lose_requests_in_failover(user_tables.as_deref(), &overrides.scenario_keys) {
-        // No size shortens a failover, and only the service limits can tell it from a lack of capacity.
-        scenario_tree.set("service_limits", Item { line: scenario_tree.line, node: tree::Node::Flag(true) });
+        traffic::surge_on_curve::hold_curves_at_peak(&scenario_tree, tables, &mut overrides.scenario_keys, &mut notes);
     }
     if let Some(tables) = user_tables.as_mut().filter(|tables| tables.get("service_limits").is_some())
         && !source.accepts_service_limits(&scenario_tree, tables, &overrides.scenario_keys)

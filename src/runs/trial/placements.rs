@@ -8,8 +8,9 @@
 use super::{MultipleTestCorrection, ZoneResults};
 use reports::internal::{decide, is_judged_by_placement, is_limit, judged_metric};
 use sim_eks::Model;
-use sim_eks::record::{PUBLIC_DOWNTIME, SERVICE_DOWNTIME, SERVICES_OVER_LIMIT};
+use sim_eks::record::{PUBLIC_DOWNTIME, SERVICE_DOWNTIME, SERVICES_OVER_LIMIT, is_about_requests};
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::excess_metric;
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, VerdictStatus, misses_by_far};
 
 /// A zone whose failure costs this many times as much as another's has a different cause. The value is assumed.
@@ -160,6 +161,38 @@ pub(super) fn merge_into(findings: &mut Findings, placements: Findings, objectiv
     }
     findings.decisions.extend(placements.decisions);
     findings.decisions.compact_sort_by_key(|decision| objectives.iter().position(|it| *it == decision.objective));
+}
+
+/// Tests each latency objective on application requests again, with the worst zone of each placement. The percentile of
+/// one zone pools the placements that its failure hits with those that it does not, so it can meet a target that every
+/// placement misses. The worst placement's percentile is then reported.
+pub(super) fn retest_percentiles(reported: &mut Findings, others: &[ZoneResults]) {
+    if others.is_empty() {
+        return;
+    }
+    for at in 0..reported.decisions.len() {
+        let Decision { objective, outcome, .. } = &reported.decisions[at];
+        if *outcome == VerdictStatus::Missed
+            || !is_about_requests(&objective.measure)
+            || objective.measure.ends_with("before")
+        {
+            continue;
+        }
+        let zones = Vec::from_iter(others.iter().map(|zone| &zone.findings).chain([&*reported]));
+        let (percentile, excess) = (judged_metric(&objective.measure, reported).to_owned(), excess_metric(objective));
+        let Some(worst) = Findings::worst_per_replication(&zones, &[&percentile, &excess]) else { continue };
+        if !worst.total.iter().any(|it| it.name == excess && it.mean.is_some_and(|requests| requests > 0.0)) {
+            continue;
+        }
+        let analysis = InterimAnalysis { runs: worst.replications, of: 1, is_last: true };
+        let decision = decide(analysis, objective, &worst, 1, 1);
+        let range = worst.total.iter().find(|it| it.name == percentile).and_then(|it| it.range);
+        let value = range.map(|[_, highest]| highest);
+        reported.decisions[at] = Decision { value, interval: None, ..decision };
+        if let Some(estimate) = reported.total.iter_mut().find(|it| it.name == percentile) {
+            (estimate.mean, estimate.half_width, estimate.range) = (value, None, range);
+        }
+    }
 }
 
 /// Returns the index of the zone in which an objective's metric has the worst mean. The first wins a tie.

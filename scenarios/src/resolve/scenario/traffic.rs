@@ -114,9 +114,9 @@ pub(super) fn resolve(
         check_traffic_objectives(file, plan, errors);
     }
     if plan.has_traffic() && errors.is_empty() {
-        // A share of the requests of an incident depends on the length of the run, which its user did not choose.
         let excuses_failovers =
-            source.is_about_capacity() && service_limits::are_enabled(file) && !plan.objects.dependencies.is_empty();
+            source.is_about_capacity() && has_documented_failover(plan) && has_public_limit_on_all_sources(plan);
+        // A share of the requests of an incident depends on the length of the run, which its user did not choose.
         let is_left_to_limits = excuses_failovers || has_built_in_limits && Spec::of(plan).steps().next().is_some();
         if !is_left_to_limits && !normal_operation::replaces_default_objective(file, plan) {
             add_default_objective(
@@ -313,6 +313,31 @@ fn limits_time_lost_of_all_sources(model: &Model) -> bool {
     services.all(|index| synthetic::has_objective_on_time_lost(&graph.services()[index], model))
 }
 
+/// Returns whether the cluster calls dependencies, of which one fails over within a documented time.
+fn has_documented_failover(model: &Model) -> bool {
+    !model.objects.dependency_calls.is_empty()
+        && model.objects.dependencies.iter().any(|it| it.kind.documented_failover_time().is_some())
+}
+
+/// Returns whether every source of traffic leads to services with the default limit of a public service. Apart from a
+/// documented failover, that limit is as strict as [`CAPACITY_OBJECTIVE`].
+fn has_public_limit_on_all_sources(model: &Model) -> bool {
+    let graph = ServiceGraph::of(model);
+    let paths = RequestPaths::of(model, &graph);
+    let indices = model.traffic.sources.iter().flat_map(|source| paths.services_of_source(source));
+    indices.map(|index| &graph.services()[index]).all(|it| it.is_public && it.limit.is_some() && it.has_default_limit)
+}
+
+/// Returns whether the model has the default objective of `size`, which a normal failover of a dependency can miss.
+pub(super) fn counts_failover_against_capacity(model: &Model) -> bool {
+    let note = default_objective_note(CAPACITY_OBJECTIVE);
+    has_documented_failover(model) && model.diagnostics.iter().any(|it| it.text == note)
+}
+
+fn default_objective_note((path, text): (&str, &str)) -> String {
+    format!("{path} {text}, because no objective covers requests")
+}
+
 /// Adds a default objective, unless the plan already has an objective on a request metric.
 fn add_default_objective((path, text): (&str, &str), model: &mut Model, errors: &mut Errors) {
     if model.objectives.iter().any(|it| is_about_requests(&it.measure)) || limits_time_lost_of_all_sources(model) {
@@ -320,11 +345,7 @@ fn add_default_objective((path, text): (&str, &str), model: &mut Model, errors: 
     }
     let leaf = FlattenedEntry { line: 0.into(), path: path.to_owned(), text: text.to_owned() };
     model.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
-    note_assumption(
-        &mut model.diagnostics,
-        "objectives",
-        format!("{path} {text}, because no objective covers requests"),
-    );
+    note_assumption(&mut model.diagnostics, "objectives", default_objective_note((path, text)));
 }
 
 pub(super) fn read_client_dial(file: &Fields) -> ClientDial {

@@ -210,9 +210,9 @@ impl DependencyKind {
         }
     }
 
-    /// Returns the upper end of the typical failover time, from the sources that `default_failover_time` cites. Returns
-    /// `None` if the kind is not a managed service that fails over.
-    pub(crate) fn documented_failover_time(self) -> Option<SimDuration> {
+    /// Returns the upper end of the typical failover time in AWS's documentation. Returns `None` if the kind is not a
+    /// managed service that fails over.
+    pub fn documented_failover_time(self) -> Option<SimDuration> {
         match self {
             Self::RdsMultiAz => Some(SimDuration::from_secs(120)),
             Self::RdsMultiAzCluster => Some(SimDuration::from_secs(35)),

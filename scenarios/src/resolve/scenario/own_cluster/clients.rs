@@ -156,10 +156,12 @@ fn private_peers(cluster: &Cluster) -> Vec<Peer> {
     peers
 }
 
-/// Returns whether `peer` is a security group of one of `clients`. That client then stands for the hosts in the group.
+/// Returns whether `peer` is the only security group of one of `clients`. That client then stands for the hosts in the group.
 fn is_group_of_any(peer: &Peer, clients: &[&Client]) -> bool {
     let Peer::Group(group) = peer else { return false };
-    clients.iter().any(|it| matches!(&it.place, ClientLocation::Subnet { groups, .. } if groups.contains(group)))
+    clients.iter().any(
+        |it| matches!(&it.place, ClientLocation::Subnet { groups, .. } if groups[..] == *std::slice::from_ref(group)),
+    )
 }
 
 fn admin(name: &str) -> Table {
