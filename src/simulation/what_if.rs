@@ -53,7 +53,7 @@ impl Simulation {
     /// # Errors
     /// [`SimulationError`] if the input is invalid, the scenario has no objective, or a run fails.
     pub fn size(&self) -> Result<StudyResult, SimulationError> {
-        let scenario = Some(self.scenario.as_str()).filter(|_| self.has_own_scenario);
+        let scenario = self.has_own_scenario.then_some(self.scenario.as_str());
         self.study(|source, options| {
             Ok(what_if::sizing(source, scenario, &SizingOptions::default())?.1.answer(options)?)
         })

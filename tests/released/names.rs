@@ -16,7 +16,7 @@ macro_rules! names {
 /// Takes `type: fields;` for each struct.
 macro_rules! fields {
     ($($($value:ident)::+: $($field:ident)+;)+) => {
-        $(const _: () = {
+        $(#[expect(clippy::unneeded_wildcard_pattern, reason = "naming a field is the test")] const _: () = {
             let _ = |$($value)::+ { $($field: _,)+ .. }| ();
         };)+
     };

@@ -63,7 +63,7 @@ function drawZone(frame, zone, column, parts, highlight) {
   const { word, tone } = ZONE_STATUS[state.status];
   /** @param {Part["icon"]} kind */
   const slot = (kind) => h("div", { class: `rp-slot rp-slot-${kind}` }, parts.filter((part) => part.icon === kind).map((part) => drawPart(part, highlight)));
-  /** @param {keyof ROW} row @param {Child[]} children */
+  /** @param {keyof typeof ROW} row @param {Child[]} children */
   const cell = (row, ...children) => h("div", { class: `rp-cell rp-row-${row}`, style: `grid-area: ${ROW[row]} / ${column + 2}` }, children);
   return h(
     "div",

@@ -351,21 +351,21 @@ impl<'a> TreeBuilder<'a> {
     fn on_event(&mut self, event: Event<'_>, span: Span) -> Result<(), InputError> {
         let line = span.start.line() + self.lines_before;
         match event {
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 let tagged = tag.as_ref().map(|tag| self.check_tag(tag, line)).transpose()?;
-                let plain = matches!(style, ScalarStyle::Plain) && tagged != Some(TagType::String);
+                let plain = matches!(style, ScalarStyle::Plain { .. }) && tagged != Some(TagType::String);
                 let node = Node::new(line, Value::Scalar { text: text.into_owned(), plain });
                 self.finish_node(node, anchor, 0)
             }
-            Event::SequenceStart(_, anchor, tag) => {
+            Event::SequenceStart { anchor_id: anchor, tag, .. } => {
                 tag.as_ref().map(|tag| self.check_tag(tag, line)).transpose()?;
                 self.begin_collection(line, anchor, CollectionItems::List(Vec::new()))
             }
-            Event::MappingStart(_, anchor, tag) => {
+            Event::MappingStart { anchor_id: anchor, tag, .. } => {
                 tag.as_ref().map(|tag| self.check_tag(tag, line)).transpose()?;
                 self.begin_collection(line, anchor, CollectionItems::Map(PartialMapping::default()))
             }
-            Event::SequenceEnd | Event::MappingEnd => {
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
                 let open = self.collection_stack.pop().expect("the parser balances start and end events");
                 let value = match open.items {
                     CollectionItems::List(items) => Value::List(items),
@@ -373,8 +373,8 @@ impl<'a> TreeBuilder<'a> {
                 };
                 self.finish_node(Node::new(open.line, value), open.anchor, open.height + 1)
             }
-            Event::Alias(anchor) => self.expand_alias(anchor, line),
-            Event::DocumentEnd => {
+            Event::Alias { anchor_id, .. } => self.expand_alias(anchor_id, line),
+            Event::DocumentEnd { .. } => {
                 self.anchors.clear();
                 Ok(())
             }

@@ -31,7 +31,7 @@ pub fn report(arguments: &Report) -> Result<Completion, Failure> {
         let out = arguments
             .out
             .as_deref()
-            .or(Some(parent_dir(&file)).filter(|_| result.study != "run" && file.ends_with(RESULT_FILE)));
+            .or((result.study != "run" && file.ends_with(RESULT_FILE)).then(|| parent_dir(&file)));
         return output::print_and_write_stored(&result, &text, arguments.printing, out, false, &signals);
     }
     let StoredReport { file, text, report } = read_stored_report(&arguments.record)?;

@@ -62,6 +62,9 @@ class Printer:
         match kind:
             case "resolved_path":
                 return self.path(content)
+            case "primitive" if content == "never":
+                # The two are one type since Rust 1.100, and the listings of earlier releases have this name.
+                return "Infallible"
             case "generic" | "primitive":
                 return self.self_type if content == "Self" else str(content)
             case "borrowed_ref":

@@ -100,7 +100,7 @@ impl Document {
         let is_item = rest.starts_with("- ") || rest.trim_end() == "-";
         if self.is_after_items_key && !is_blank {
             self.is_after_items_key = false;
-            self.item_indent = Some(indent).filter(|_| is_item);
+            self.item_indent = is_item.then_some(indent);
         }
         let is_in_list =
             self.item_indent.is_some_and(|hyphens| is_blank || indent > hyphens || indent == hyphens && is_item);

@@ -25,7 +25,7 @@ impl Claims {
         }
         self.sources.extend(match (&child.origin, child.chart()) {
             (_, Some(chart)) => {
-                chart.values_files().last().or(Some(&child.file).filter(|_| !chart.values.is_empty())).cloned()
+                chart.values_files().last().or((!chart.values.is_empty()).then_some(&child.file)).cloned()
             }
             (Origin::Rendered(source, _), _) => kustomization_file(source.directory()),
             _ => None,

@@ -21,7 +21,7 @@ use std::path::Path;
 
 /// The number of errors after which reading stops.
 pub(crate) const ERRORS_MAX: usize = 20;
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The number of leading lines that are searched for the header.
 const HEADER_SEARCH_LINES: usize = 20;
 /// Spellings of a missing value.

@@ -166,7 +166,7 @@ fn full_zone_names(setting: &SetArgument<'_>, model: &Model) -> Value {
 }
 
 fn edit_cluster(config: &mut Value, key: [&str; 2], setting: &SetArgument<'_>, model: &Model) -> Option<()> {
-    let value = Some(setting.value).filter(|_| !setting.is_null())?;
+    let value = (!setting.is_null()).then_some(setting.value)?;
     // eksctl does not modify a VPC that it did not create.
     let creates_vpc = !config.at_path(&["vpc", "id"]).exists() && !config.at_path(&["vpc", "subnets"]).exists();
     let ranges = || Some(setting.list_items()).filter(|ranges| ranges.iter().all(|range| range.contains('/')));

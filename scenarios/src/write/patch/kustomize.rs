@@ -126,7 +126,7 @@ fn add_patch_or_resource<'a>(
     all: &[Value],
     patches: &mut Patches,
 ) -> ChangedObject<'a> {
-    let namespace = Some(after.namespace()).filter(|_| after.at_path(&["metadata", "namespace"]).exists());
+    let namespace = after.at_path(&["metadata", "namespace"]).exists().then(|| after.namespace());
     let file_name = unique_file_name(after.kind(), namespace, after.name(), patches);
     let is_built_in = STRATEGIC_MERGE_API_GROUPS.contains(&after.api_group());
     let text = to_yaml_with_header(&before.map_or_else(|| after.clone(), |before| patch_between(before, after)));

@@ -34,7 +34,7 @@ pub(super) fn with_terraform_address(
 
 /// Returns the arguments of the AWS provider or the vpc module that make the change, where they are evident.
 fn new_values(setting: &SetArgument<'_>, model: &Model) -> Option<String> {
-    let value = Some(setting.value).filter(|_| !setting.is_null())?;
+    let value = (!setting.is_null()).then_some(setting.value)?;
     Some(match setting.path()[..] {
         ["network", "nat"] if value == "HighlyAvailable" => {
             "with the vpc module, single_nat_gateway = false and one_nat_gateway_per_az = true".to_owned()

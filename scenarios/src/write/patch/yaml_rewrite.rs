@@ -113,7 +113,7 @@ pub(super) fn parse_syntax(text: &str, kind: Option<&str>) -> Option<SyntaxNode>
     let text = strip_bom(text);
     let mut events = Parser::new_from_str(text).map_while(Result::ok);
     while let Some(event) = events.next() {
-        if matches!(event.0, Event::MappingStart(..) | Event::SequenceStart(..)) {
+        if matches!(event.0, Event::MappingStart { .. } | Event::SequenceStart { .. }) {
             let root = parse_syntax_node(text, event, &mut events, 0)?;
             if kind.is_none() || root.find_entry("kind").map(|(_, value)| value.text()) == kind {
                 return Some(root);
@@ -136,26 +136,31 @@ fn parse_syntax_node<'e>(
         Some(SyntaxNode { range, is_flow_style: true, kind: SyntaxKind::Scalar(scalar.to_owned()) })
     };
     let (style, is_map) = match first {
-        Event::Scalar(scalar, ScalarStyle::Plain, ..)
+        Event::Scalar { value: scalar, style: ScalarStyle::Plain { .. }, .. }
             if *scalar != text[start..end] && ["", "~"].contains(&&*scalar) || start == end =>
         {
             return single(previous_end..previous_end, "");
         }
         // The span of a block scalar includes trailing blank lines.
-        Event::Scalar(scalar, ..) => return single(start..start + text[start..end].trim_end().len(), &scalar),
-        Event::SequenceStart(style, ..) => (style, false),
-        Event::MappingStart(style, ..) => (style, true),
+        Event::Scalar { value: scalar, .. } => {
+            return single(start..start + text[start..end].trim_end().len(), &scalar);
+        }
+        Event::SequenceStart { style, .. } => (style, false),
+        Event::MappingStart { style, .. } => (style, true),
         _ => return single(start..end, ""),
     };
     let (is_flow, mut children) = (style == StructureStyle::Flow, Vec::new());
     loop {
         match events.next()? {
-            (Event::SequenceEnd | Event::MappingEnd, _) if !is_flow => break,
-            (Event::SequenceEnd | Event::MappingEnd, span) => {
+            (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) if !is_flow => break,
+            (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, span) => {
                 end = span.byte_range()?.start + 1;
                 break;
             }
-            event @ (Event::Scalar(..) | Event::Alias(_) | Event::SequenceStart(..) | Event::MappingStart(..), _) => {
+            event @ (
+                Event::Scalar { .. } | Event::Alias { .. } | Event::SequenceStart { .. } | Event::MappingStart { .. },
+                _,
+            ) => {
                 let is_value = is_map && children.len() % 2 == 1;
                 let child = parse_syntax_node(
                     text,

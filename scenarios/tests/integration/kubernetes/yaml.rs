@@ -10,21 +10,21 @@ pub fn parse_documents(text: &str) -> Vec<Value> {
     let mut open: Vec<Vec<Value>> = vec![Vec::new()];
     for event in Parser::new_from_str(text) {
         let value = match event.expect("valid YAML").0 {
-            Event::Scalar(text, ScalarStyle::Plain, ..) => {
+            Event::Scalar { value: text, style: ScalarStyle::Plain { .. }, .. } => {
                 serde_json::from_str(&text).unwrap_or_else(|_| Value::from(text.to_string()))
             }
-            Event::Scalar(text, ..) => Value::from(text.to_string()),
-            Event::SequenceStart(..) | Event::MappingStart(..) => {
+            Event::Scalar { value: text, .. } => Value::from(text.to_string()),
+            Event::SequenceStart { .. } | Event::MappingStart { .. } => {
                 open.push(Vec::new());
                 continue;
             }
-            Event::SequenceEnd => Value::Array(open.pop().expect("an open sequence")),
-            Event::MappingEnd => {
+            Event::SequenceEnd { .. } => Value::Array(open.pop().expect("an open sequence")),
+            Event::MappingEnd { .. } => {
                 let items = open.pop().expect("an open mapping");
                 let entry = |pair: &[Value]| (pair[0].as_str().expect("a key is a string").to_owned(), pair[1].clone());
                 Value::Object(items.chunks(2).map(entry).collect::<Map<_, _>>())
             }
-            Event::Alias(_) => panic!("a case must not use YAML aliases"),
+            Event::Alias { .. } => panic!("a case must not use YAML aliases"),
             _ => continue,
         };
         open.last_mut().expect("the list of documents").push(value);

@@ -353,10 +353,9 @@ fn launch_failure_cause(run: &IndexedRun<'_>, event: &TimelineEvent, groups: &[u
             "all of its instance types".to_owned()
         };
         (Cause::InstanceCapacity, format!("{name} gets InsufficientInstanceCapacity from EC2 for {types}"))
-    } else if let Some(quota) = run.describe_active_fault(window, faults::lowers_vcpu_quota) {
-        (Cause::AwsQuota, format!("{name} cannot scale out: {quota}"))
     } else {
-        return None;
+        let quota = run.describe_active_fault(window, faults::lowers_vcpu_quota)?;
+        (Cause::AwsQuota, format!("{name} cannot scale out: {quota}"))
     };
     let part = Part::new(Stage::Other, cause, Subject::NodeGroup(group.name.clone()), 1.0, text);
     Some(part.with_events(run.causal_chain_ids(Some(event.id))))

@@ -254,7 +254,7 @@ fn edit_spread_constraint(
     let Some(table) = list_item_at(target.table_before, "topology_spread", index) else {
         // An index past the end of the list adds a new constraint. The first `--set` argument for a new constraint must
         // set `topology_key`.
-        let topology = Some(setting.value).filter(|_| key == "topology_key").ok_or(PatchError::Unsupported)?;
+        let topology = (key == "topology_key").then_some(setting.value).ok_or(PatchError::Unsupported)?;
         let mut new = new_spread_constraint(topology, 1, selector?);
         // A shorthand such as `zone_skew` gets more fields by being removed and added again, which must keep its keys.
         let is_same = |it: &&Value| matches_spread_constraint(it, topology, "DoNotSchedule");
