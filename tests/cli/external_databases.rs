@@ -173,13 +173,15 @@ fn database_scenario_reports_database_downtime_and_client_errors_separately() {
     assert!(columns[1].1 < 300.0 && columns[2].1 < 300.0, "{columns:?}");
 }
 
-/// A public service whose every request needs a database. The zone of the primary is not stated.
+/// A public service whose every request needs a database. Neither the zone of the primary nor any target is stated.
 fn design_with_database() -> TestDir {
     let dir = TestDir::new();
     assert_eq!(dir.run("init --replicas 6 --rate 5/s").0, 0);
     let database =
         "[[dependencies]]\nname = 'db'\ntype = 'rds-multi-az'\n[[calls]]\nfrom = 'web'\nto = 'db'\ntimeout = '1s'\n";
-    dir.write("design.toml", &(dir.read("design.toml") + database));
+    let design = dir.read("design.toml");
+    let (without_targets, _) = design.split_once("\n[normal_operation]").expect("targets");
+    dir.write("design.toml", &format!("{without_targets}\n{database}"));
     dir
 }
 
@@ -232,5 +234,17 @@ fn size_keeps_its_limit_on_time_lost_unless_the_limit_of_a_public_service_replac
     for (sets, is_kept) in cases {
         let model = source.model("incidents/capacity", &Vec::from_iter(sets.split(' ').map(str::to_owned))).unwrap();
         assert_eq!(model.objectives.iter().any(|it| it.measure == "traffic.time_lost"), is_kept, "{sets}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn answer_is_about_the_zone_of_the_primary_although_every_zone_passes() {
+    let dir = design_with_database();
+    for zone in ["b", "c"] {
+        let (code, out, err) = dir.run(&format!(
+            "run zone-outage design.toml --set dependencies.db.zone={zone} --sensitivity off --replications 18 --brief"
+        ));
+        assert!(code == 0 && out.contains(&format!("1{zone} loses power")), "{out}{err}");
     }
 }

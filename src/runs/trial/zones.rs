@@ -35,6 +35,7 @@ use crate::runs::run_source::RunSource;
 use reports::blast_radius::{BlastRadius, ZoneRuns};
 use reports::internal::{is_clearly_worse, service_results};
 use sim_eks::measures::requests::Requester;
+use sim_eks::record::{DEPENDENCY_DOWNTIME, PUBLIC_DOWNTIME};
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, StudyError, VerdictStatus};
 use std::collections::BTreeMap;
 
@@ -327,6 +328,23 @@ impl<'a> ZoneSamplers<'a> {
         }
     }
 
+    /// Chooses the zone to report if all pass. An outage within the limits affects no objective, so the worst zone so far
+    /// may not be the one that causes it. The zone stays unless another one's outage is clearly longer.
+    fn zone_with_longest_outage(&self) -> usize {
+        let mut worst = self.worst_zone_index;
+        for metric in [DEPENDENCY_DOWNTIME, PUBLIC_DOWNTIME] {
+            let downtime = |index: usize| self.samplers[index].findings.total.iter().find(|it| it.name == metric);
+            for index in 0..self.samplers.len() {
+                if let (Some(own), Some(other)) = (downtime(index), downtime(worst))
+                    && is_clearly_worse(own, other)
+                {
+                    worst = index;
+                }
+            }
+        }
+        worst
+    }
+
     /// Returns a [`Trial`] with the results of the worst zone. The results of the other zones are in `other_zones`.
     pub fn into_trial(mut self) -> Trial {
         self.samplers
@@ -343,7 +361,9 @@ impl<'a> ZoneSamplers<'a> {
         let inconclusive = self.other_zone_indices().find(|index| is_inconclusive(&self.samplers[*index]));
         let worst = match &self.samplers[self.worst_zone_index] {
             worst_so_far if worst_so_far.has_missed_objective() => self.worst_zone_index,
-            worst_so_far if is_met(worst_so_far) => missed.or(inconclusive).unwrap_or(self.worst_zone_index),
+            worst_so_far if is_met(worst_so_far) => {
+                missed.or(inconclusive).unwrap_or_else(|| self.zone_with_longest_outage())
+            }
             _ => missed.unwrap_or(self.worst_zone_index),
         };
         let ran: Vec<usize> =
