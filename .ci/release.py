@@ -129,10 +129,11 @@ def write_contents(folder: Path, program: Path, crates: list[Crate]) -> None:
     for shell, name in COMPLETIONS.items():
         (folder / "completions" / name).write_text(output_of(folder / "ekssim", "completions", shell), "utf-8")
     write_licenses(folder, crates)
-    # The README's commands read the example shop.
+    # The commands of the README and the guides read these examples.
     for name in ["README.md", "CHANGELOG.md"]:
         shutil.copyfile(ROOT / name, folder / name)
-    shutil.copytree(ROOT / "examples/shop", folder / "examples/shop", ignore=shutil.ignore_patterns("ekssim-out"))
+    for name in ["examples/shop", "examples/three-tier"]:
+        shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("ekssim-out"))
 
 
 def without_local_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:

@@ -1,10 +1,16 @@
-// Makes docs/audit.png and docs/replay.png: the verdict and the opening picture of two pages of the example shop.
+// Makes docs/audit.png and docs/replay.png: the top of an audit of the example shop, and the replay of the README's run.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32, deflateSync } from "node:zlib";
-import { SHOP, ekssim, launchChromium, openReport, shopFile } from "./harness.js";
+import { ekssim, launchChromium, openReport } from "./harness.js";
+
+// The paths are relative to the example's folder, because the pictures show them.
+const PICTURES = [
+  { name: "audit", example: "shop", command: ["audit", "."], shown: "#verdict, #picture" },
+  { name: "replay", example: "three-tier", command: ["run", "zone-outage", "design.toml"], shown: "#replay" },
+];
 
 /** Runs in the page. Returns PNG scanlines without a filter, with six bits for each color. @param {string} base64 */
 async function decode(base64) {
@@ -38,10 +44,11 @@ const folder = mkdtempSync(join(tmpdir(), "ekssim-picture-"));
 const browser = await launchChromium();
 try {
   const page = await browser.newPage({ viewport: { width: 1120, height: 1400 } });
-  for (const [name, ...command] of [["audit", "audit", shopFile("")], ["replay", "run", shopFile("zone-outage.toml"), ...SHOP, "--sensitivity", "off"]]) {
+  for (const { name, example, command, shown } of PICTURES) {
+    process.chdir(join(import.meta.dirname, "../../examples", example));
     await ekssim(...command, "--quiet", "--out", join(folder, name));
     await openReport(page, join(folder, name));
-    await page.addStyleTag({ content: "main { padding: 1px 12px 12px } main > :not(#verdict, #picture, #replay), #rp-keys, .rp-hint { display: none }" });
+    await page.addStyleTag({ content: `main { padding: 1px 12px 12px } main > :not(${shown}), #rp-keys, .rp-hint { display: none }` });
     await page.evaluate(() => dispatchEvent(new Event("resize")));
     const screenshot = await page.locator("main").screenshot();
     const pixels = await page.evaluate(decode, screenshot.toString("base64"));

@@ -40,7 +40,7 @@ fn next_after(dir: &TestDir, command: &str) -> (i32, String) {
     (code, next.unwrap_or_else(|| panic!("{command}: {screen}{errors}")).trim().to_owned())
 }
 
-/// Follows the `screen` of `ekssim audit .` in a copy of the shop, which the test of the README has run.
+/// Follows the `screen` of `ekssim audit .` in a copy of the shop, which the test of the guide to audits has run.
 pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
     assert!(screen.contains("\n        ekssim audit . --patch fix/\nReport "), "{screen}");
     assert!(screen.contains("Run 2 replicas of payments") && screen.contains("Add a NAT gateway"), "{screen}");

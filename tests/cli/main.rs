@@ -55,6 +55,7 @@ mod network_scenarios;
 mod node_exhaustion;
 mod one_availability;
 mod output_formats;
+mod overview_timeline;
 mod pages;
 mod patch_diff;
 mod planted;

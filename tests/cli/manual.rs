@@ -1,17 +1,21 @@
-//! Tests that the output shown in the README and the guides matches the program's output, and that the links of the
+//! Tests that the output shown in the README, the tutorial and the guides matches the program's output, and that the links of the
 //! manual resolve.
 //!
 //! After the program's output changes, `EKSSIM_UPDATE_MANUAL=1 cargo test --workspace --test cli -- --include-ignored manual::`
 //! rewrites the `text` code blocks in those pages.
 
 use crate::support::TestDir;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The end of a `text` block that shows only the first paragraphs of an output.
 const ELLIPSIS: &str = "\n...\n";
+/// What the pages show for the hash in the name of an output directory.
+const SHOWN_HASH: &str = "3c3034";
+/// The cluster of the README, the tutorial and the published benchmark.
+const THREE_TIER: &str = "examples/three-tier";
 
 fn project_root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
@@ -33,10 +37,13 @@ fn output_of(dir: &TestDir, arguments: &str) -> String {
     let has_one_form = arguments.starts_with("check ") || arguments.starts_with("init ");
     let brief = if has_one_form || arguments.contains("--format") { "" } else { " --brief" };
     let (code, mut out, err) = dir.run(&format!("{arguments}{brief}"));
-    // The name of a study's default directory depends on the program's fingerprint.
-    if let Some(at) = out.find("ekssim-out/audit-") {
-        let shown = "ekssim-out/audit-3c3034";
-        out.replace_range(at..at + shown.len(), shown);
+    // The name of a default directory ends with a hash, which can depend on the program's fingerprint.
+    if let Some((folder, _)) = out.rsplit_once("/report.html")
+        && let Some((name, hash)) = folder.rsplit_once('-')
+        && hash.len() == SHOWN_HASH.len()
+        && hash.chars().all(|digit| digit.is_ascii_hexdigit())
+    {
+        out.replace_range(name.len() + 1..folder.len(), SHOWN_HASH);
     }
     assert!(matches!(code, 0 | 99) && !out.is_empty(), "{arguments}: exit code {code}: {err}");
     out
@@ -79,14 +86,10 @@ fn shorten_like(shown: &str, output: &str) -> String {
     paragraphs.join("\n\n") + ELLIPSIS
 }
 
-/// Runs each `sh` block of `page` whose next block is a `text` block, and asserts that this shows its output. All run
-/// in one copy of the folder `example`, in which a `toml` block that starts with `# NAME.toml` is saved under that name.
-/// Only the blocks that name `design.toml` run elsewhere, in one folder that starts empty.
-/// Returns the copy and the complete outputs.
-fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
+/// Asserts that each `text` block of `page` that follows an `sh` block shows what `run` returns for that script. A `toml`
+/// block that starts with `# NAME.toml` is saved under that name in `dir`. Returns the complete outputs.
+fn check_screens(page: &str, dir: &TestDir, mut run: impl FnMut(&str) -> String) -> Vec<String> {
     let written = fs::read_to_string(project_root().join(page)).expect("the page exists");
-    let (dir, design_dir) = (TestDir::new(), TestDir::new());
-    copy_folder(&project_root().join(example), dir.path());
     let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
     let mut outputs = Vec::new();
     let mut script: Option<&str> = None;
@@ -95,7 +98,7 @@ fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
         match (language, script.take()) {
             ("sh", _) => script = Some(body),
             ("text", Some(commands)) => {
-                let output = run_script(if commands.contains("design.toml") { &design_dir } else { &dir }, commands);
+                let output = run(commands);
                 parts[index] = format!("text\n{}", shorten_like(body, &output));
                 outputs.push(output);
             }
@@ -110,6 +113,17 @@ fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
     }
     assert!(!outputs.is_empty(), "{page} shows no command with its output");
     assert_page_is_up_to_date(page, &written, &parts.join("```"));
+    outputs
+}
+
+/// Checks the screens of `page` in one copy of the folder `example`. Only the scripts that name `design.toml` run
+/// elsewhere, in one folder that starts empty. Returns the copy and the complete outputs.
+fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
+    let (dir, design_dir) = (TestDir::new(), TestDir::new());
+    copy_folder(&project_root().join(example), dir.path());
+    let outputs = check_screens(page, &dir, |script| {
+        run_script(if script.contains("design.toml") { &design_dir } else { &dir }, script)
+    });
     (dir, outputs)
 }
 
@@ -124,9 +138,19 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
 
 #[test]
 #[ignore = "slow"]
-fn readme_shows_real_output_that_leads_to_a_passing_audit() {
-    let (dir, outputs) = run_page("README.md", "examples/shop");
-    crate::first_use::assert_screens_lead_to_a_passing_audit(dir, outputs.last().expect("an audit"));
+fn tutorial_and_readme_show_real_output() {
+    let dir = TestDir::new();
+    // The README repeats two studies of the tutorial, which take long.
+    let mut known = BTreeMap::new();
+    let mut run = |script: &str| known.entry(script.to_owned()).or_insert_with(|| run_script(&dir, script)).clone();
+    let outputs = check_screens("docs/tutorial.md", &dir, &mut run);
+    let verdicts = Vec::from_iter(outputs.iter().filter_map(|output| output.split_whitespace().next()));
+    assert_eq!(verdicts, ["MET", "MET", "MISSED", "MISSED", "MET", "MET", "MET"]);
+
+    copy_folder(&project_root().join(THREE_TIER), &dir.path().join(THREE_TIER));
+    assert_eq!(dir.read("design.toml"), dir.read(&format!("{THREE_TIER}/design.toml")));
+    let outputs = check_screens("README.md", &dir, &mut run);
+    assert!(outputs.iter().all(|output| output.starts_with("MET")), "{outputs:?}");
 }
 
 #[test]
@@ -174,9 +198,10 @@ fn ci_guide_shows_a_regression() {
 
 #[test]
 #[ignore = "many runs at full size"]
-fn audit_guide_finds_the_outage_of_payments() {
-    let (_, outputs) = run_guide("audit");
+fn audit_guide_finds_the_outage_of_payments_and_leads_to_a_passing_audit() {
+    let (dir, outputs) = run_guide("audit");
     assert!(outputs[0].starts_with("MISSED") && outputs[0].contains("shop/payments"), "{}", outputs[0]);
+    crate::first_use::assert_screens_lead_to_a_passing_audit(dir, &outputs[0]);
 }
 
 #[test]
