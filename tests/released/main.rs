@@ -7,8 +7,8 @@
 //! # Later releases
 //!
 //! `api/check.py` compares the Rust API with those of commits da985f0, b2905642, b3c9a91d, ee6675dc, 7189b66f and
-//! 1987bb17, and of 0.2.2 and 0.3.0. Those of 0.3.0 also stand for 0fc11aae, whose API and outputs are the same.
-//! It leaves out what only an `internal` module offers, and hidden members with such types. The files in
+//! 1987bb17, and of 0.2.2, 0.3.0 and 0.4.0. Those of 0.3.0 also stand for 0fc11aae, whose API and outputs are the
+//! same. It leaves out what only an `internal` module offers, and hidden members with such types. The files in
 //! `outputs/` list the files and JSON fields that those releases wrote, with the identifiers in them from 7189b66f on,
 //! and `stored/` has directories of ee6675dc. `folders.rs` has the input folders of scripts, with their exit codes and files.
 //!

@@ -65,7 +65,7 @@ fn released_files_json_fields_and_identifiers_are_still_written() {
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
     let current = outputs_of(&program());
-    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f", "0.2.2", "1987bb17", "0.3.0"] {
+    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f", "0.2.2", "1987bb17", "0.3.0", "0.4.0"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
         assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");
