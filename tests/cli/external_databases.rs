@@ -1,6 +1,6 @@
 //! Tests how databases and caches outside the cluster are imported, and how reports describe them.
 
-use crate::support::{TestDir, data};
+use crate::support::{TestDir, capture_output, data};
 use serde_json::{Value, json};
 
 const RDS_DOMAIN: &str = "c9akciq32xyz.eu-west-1.rds.amazonaws.com";
@@ -195,13 +195,15 @@ fn failover_in_an_unknown_zone_is_not_averaged_away() {
         ("traffic.availability>=98%", 99),
         ("traffic.error_burst<=70s", 99),
         ("traffic.latency.p99<=800ms", 99),
+        ("traffic.latency.p99<=800ms in 40% of runs", 99),
         ("traffic.latency.p50<=800ms", 0),
         ("dependency.db.downtime<=3m", 0),
         ("traffic.availability>=95%", 0),
     ];
     for (objective, expected) in cases {
-        let (code, out, err) =
-            dir.run(&format!("run zone-outage design.toml --objective {objective} --sensitivity off --brief"));
+        let mut command = dir.ekssim("run zone-outage design.toml --sensitivity off --brief");
+        command.args(["--objective", objective]);
+        let (code, out, err) = capture_output(command);
         assert_eq!(code, expected, "{objective}: {out}{err}");
         assert!(code != 0 || out.starts_with("MET"), "{objective}: {out}");
     }

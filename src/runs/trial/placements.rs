@@ -5,6 +5,7 @@
 //! The mean of one zone would hide an outage that is certain, such as that of a single database whose volume is in a
 //! different zone in each replication.
 
+use super::zones::MIN_RUNS_PER_ZONE;
 use super::{MultipleTestCorrection, ZoneResults};
 use reports::internal::{decide, is_judged_by_placement, is_limit, judged_metric};
 use sim_eks::Model;
@@ -165,7 +166,7 @@ pub(super) fn merge_into(findings: &mut Findings, placements: Findings, objectiv
 
 /// Tests each latency objective on application requests again, with the worst zone of each placement. The percentile of
 /// one zone pools the placements that its failure hits with those that it does not, so it can meet a target that every
-/// placement misses. The worst placement's percentile is then reported.
+/// placement misses. A verdict can only get worse, and the worst placement's percentile is then reported.
 pub(super) fn retest_percentiles(reported: &mut Findings, others: &[ZoneResults]) {
     if others.is_empty() {
         return;
@@ -181,12 +182,22 @@ pub(super) fn retest_percentiles(reported: &mut Findings, others: &[ZoneResults]
         let zones = Vec::from_iter(others.iter().map(|zone| &zone.findings).chain([&*reported]));
         let (percentile, excess) = (judged_metric(&objective.measure, reported).to_owned(), excess_metric(objective));
         let Some(worst) = Findings::worst_per_replication(&zones, &[&percentile, &excess]) else { continue };
-        if !worst.total.iter().any(|it| it.name == excess && it.mean.is_some_and(|requests| requests > 0.0)) {
+        let range_of = |metric: &str| worst.total.iter().find(|it| it.name == metric).and_then(|it| it.range);
+        let is_on_share_of_runs = objective.share_of_runs.is_some();
+        let can_miss = is_on_share_of_runs || range_of(&excess).is_some_and(|[_, highest]| highest > 0.0);
+        if !can_miss || worst.replications < MIN_RUNS_PER_ZONE {
             continue;
         }
         let analysis = InterimAnalysis { runs: worst.replications, of: 1, is_last: true };
         let decision = decide(analysis, objective, &worst, 1, 1);
-        let range = worst.total.iter().find(|it| it.name == percentile).and_then(|it| it.range);
+        if decision.outcome == *outcome || !matches!(decision.outcome, VerdictStatus::Open | VerdictStatus::Missed) {
+            continue;
+        }
+        if is_on_share_of_runs {
+            reported.decisions[at] = decision;
+            continue;
+        }
+        let range = range_of(&percentile);
         let value = range.map(|[_, highest]| highest);
         reported.decisions[at] = Decision { value, interval: None, ..decision };
         if let Some(estimate) = reported.total.iter_mut().find(|it| it.name == percentile) {

@@ -329,14 +329,21 @@ impl<'a> ZoneSamplers<'a> {
     }
 
     /// Chooses the zone to report if all pass. An outage within the limits affects no objective, so the worst zone so far
-    /// may not be the one that causes it. The zone stays unless another one's outage is clearly longer.
+    /// may not be the one that causes it. Another zone takes its place if its outage is clearly longer, it has as many
+    /// runs, and it hides no worse figure of an objective.
     fn zone_with_longest_outage(&self) -> usize {
         let mut worst = self.worst_zone_index;
+        let so_far = &self.samplers[worst].findings;
+        let can_replace = |zone: &Findings| {
+            let hides_a_figure = !self.objectives.is_empty() && is_significantly_worse(&self.objectives, so_far, zone);
+            zone.replications >= so_far.replications && !hides_a_figure
+        };
         for metric in [DEPENDENCY_DOWNTIME, PUBLIC_DOWNTIME] {
             let downtime = |index: usize| self.samplers[index].findings.total.iter().find(|it| it.name == metric);
             for index in 0..self.samplers.len() {
                 if let (Some(own), Some(other)) = (downtime(index), downtime(worst))
                     && is_clearly_worse(own, other)
+                    && can_replace(&self.samplers[index].findings)
                 {
                     worst = index;
                 }
