@@ -8,7 +8,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-from results import SHOP, STUDIES, Json, Result, orderings, parse_arguments, run
+from results import LOWER_BOUNDS, SHOP, STUDIES, Json, Result, orderings, parse_arguments, run
 
 SEEDS = (1, 2, 3)
 
@@ -104,6 +104,8 @@ def failures_of_run(arguments: argparse.Namespace, point: Json, factor: float, s
 def breaking_point(arguments: argparse.Namespace, point: Json) -> Iterator[Claim]:
     case = f"{point['scenario']} {' '.join(point['set'])}"
     yield "run serves 0.8 times the limit", not any(failures_of_run(arguments, point, 0.8, 1).values()), case
+    if (point["scenario"], point["tier"]) in LOWER_BOUNDS:
+        return
     # A limit holds in 9 of 10 draws of the connections, so a lucky run serves more.
     above = (failures_of_run(arguments, point, 1.25, seed).get(point["failure"], False) for seed in range(1, 21))
     yield "a run fails at 1.25 times the limit", any(above), case
@@ -114,7 +116,7 @@ def main() -> None:
     ranked = ("suite-1", "suite-2", *STUDIES)
     seeds = [{name: run(arguments, name, seed) for name in (*ranked, "suite-4")} for seed in SEEDS]
     claims = [claim for name in ranked for claim in arithmetic(seeds[0][name])]
-    for architecture in ("three-zones", "auto-mode", "fargate"):
+    for architecture in ("design", "auto-mode", "fargate"):
         claims += availability(arguments, seeds[0]["compute"], architecture)
     for suites in seeds:
         claims += [*predictions(suites), *zone_losses(suites["suite-1"], suites["suite-2"]), *curves(suites["suite-4"])]

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from results import HERE, PUBLISHED, REPOSITORY, Json, Result, parse_arguments, run
+from results import CHANGES, HERE, LOWER_BOUNDS, PUBLISHED, REPOSITORY, STUDIES, Result, parse_arguments, run
 
 DOCS = REPOSITORY / "docs"
 
@@ -15,17 +15,12 @@ def markdown_table(headings: list[str], rows: Iterable[list[str]]) -> str:
     return "\n".join(f"| {' | '.join(cells)} |" for cells in [headings, ["---"] * len(headings), *rows])
 
 
-def stored_table(table: Json, rows: Iterable[Json]) -> str:
-    texts = [[row["name"], *(cell["text"].replace("*", r"\*") for cell in row["cells"])] for row in rows]
-    return markdown_table([table["heading"], *(column["heading"] for column in table["columns"])], texts)
-
-
-def price(result: Result, architecture: str) -> int:
-    return round(float(result.data["rows"][-1]["cells"][result.columns.index(architecture)]["value"]))
+def column(word: str) -> str:
+    return CHANGES.get(word, word)
 
 
 class Page:
-    """`{{ NAME ARGUMENT... }}` in the template calls a method. A case is a key of PUBLISHED, a slash and a scenario."""
+    """`{{ NAME ARGUMENT... }}` in the template calls a method. Lists of architectures and scenarios have commas."""
 
     def __init__(self, results: dict[str, Result]) -> None:
         self.results = results
@@ -35,47 +30,68 @@ class Page:
         name, *arguments = match[1].split()
         return str(getattr(self, name)(*arguments))
 
-    def find(self, case: str) -> tuple[Result, str]:
-        name, scenario = case.split("/")
-        return self.results[name], scenario
+    def study_with(self, *architectures: str) -> Result:
+        studies = (self.results[name] for name in STUDIES)
+        return next(it for it in studies if all(column(word) in it.columns for word in architectures))
 
-    def shown(self, case: str, figure: str, better: str, others: str) -> str:
-        result, scenario = self.find(case)
+    def price(self, architecture: str) -> int:
+        result = self.study_with(architecture)
+        return round(float(result.data["rows"][-1]["cells"][result.columns.index(column(architecture))]["value"]))
+
+    def verdict(self, architecture: str) -> str:
+        targets = self.study_with(architecture).data["choice"]["targets"]
+        return next(str(it["verdict"]) for it in targets if it["architecture"] == column(architecture))
+
+    def nodes(self, architecture: str) -> str:
+        if architecture in ("design", "fargate"):
+            return "12 × m6i.large" if architecture == "design" else "a micro-VM for each pod"
+        alternatives = self.study_with(architecture).data["architectures"]
+        changes = next(it["changes"] for it in alternatives if it["name"] == column(architecture))
+        [nodes] = re.findall(r"^it has (.*) instead of", "\n".join(changes), re.MULTILINE)
+        return str(nodes).replace(" nodes", " × m6i.large")
+
+    def failed(self, scenario: str, architecture: str) -> str:
+        result = self.study_with(architecture)
+        [row] = [it for it in result.rows(scenario) if it["figure"] == "failed requests"]
+        return str(result.sample(row, column(architecture))["mean"]["text"])
+
+    def shown(self, scenario: str, figure: str, better: str, others: str) -> str:
         for worse in others.split(","):
-            if not result.advantage(scenario, better, worse, figure):
-                sys.exit(f"page.md says that {better} beats {worse} in {case}, which the runs do not show")
+            if not self.study_with(better, worse).advantage(scenario, column(better), column(worse), figure):
+                sys.exit(f"page.md says that {better} beats {worse} in {scenario}, which the runs do not show")
         return ""
 
     def chosen(self, name: str, architecture: str) -> str:
-        if self.results[name].data["choice"]["architecture"] != architecture:
+        if self.results[name].data["choice"]["architecture"] != column(architecture):
             sys.exit(f"page.md says that {architecture} is the choice of {name}, which it is not")
         return ""
 
-    def below(self, name: str, seconds: str, architectures: str) -> str:
+    def judged(self, verdict: str, architectures: str) -> str:
         for it in architectures.split(","):
-            if self.results[name].year(it)["time_lost"]["mean"]["interval"][1] >= float(seconds):
-                sys.exit(f"page.md says that {it} loses under {seconds} s a year in {name}")
+            if self.verdict(it) != verdict:
+                sys.exit(f"page.md says that the targets are {verdict} with {it}, but they are {self.verdict(it)}")
         return ""
 
-    def above(self, name: str, seconds: str, architecture: str) -> str:
-        if self.results[name].year(architecture)["time_lost"]["mean"]["value"] <= float(seconds):
-            sys.exit(f"page.md says that {architecture} loses over {seconds} s a year in {name}")
+    def between(self, low: str, high: str, architectures: str) -> str:
+        for it in architectures.split(","):
+            if not float(low) <= self.study_with(it).year(column(it))["time_lost"]["mean"]["value"] <= float(high):
+                sys.exit(f"page.md says that {it} loses {low} to {high} s a year")
         return ""
 
-    def turning(self, name: str) -> str:
-        """Describes the stress test that would change the choice at the lowest rate."""
-        point = next(it for it in self.results[name].data["year"]["turning_points"] if it["counted_a_year"] is None)
-        when = f"{point['events_a_year']:.2g} times a year" + (
-            ", or less often but for longer" * point["is_upper_bound"]
-        )
-        return f"It would lose over 5 minutes a year more than the best if its stress test happened {when}."
+    def example_year(self, architecture: str) -> str:
+        seconds = self.results["suite-1"].year(architecture)["time_lost"]["mean"]["value"]
+        if seconds < 120:
+            sys.exit(f"page.md says that {architecture} loses minutes a year without a spread")
+        return f"about {seconds / 60:.0f} minutes"
 
     def burst(self, architecture: str) -> str:
         result = self.results["suite-1"]
         return f"{result.sample(result.rows('spike')[-1], architecture)['mean']['value']:.0f} s"
 
-    def dearer(self, name: str, one: str, other: str) -> str:
-        return f"{price(self.results[name], one) - price(self.results[name], other)} USD"
+    def dearer(self, one: str, other: str) -> str:
+        if self.price(one) <= self.price(other):
+            sys.exit(f"page.md says that {one} costs more than {other}")
+        return f"{self.price(one) - self.price(other)} USD"
 
     def chart(self, name: str, number: str, stem: str) -> str:
         result, path = self.results[name], f"benchmarks/{stem}.svg"
@@ -84,21 +100,27 @@ class Page:
 
     def tiers(self) -> str:
         data = self.results["suite-4"].data
-        _pods, lists, writes, _nodes, prices = data["rows"]
-        return stored_table(data, [lists, writes, prices | {"name": "monthly cost"}])
+        pods, lists, writes, _nodes, prices = data["rows"]
+        tiers = [it["heading"] for it in data["columns"]]
+        lines = []
+        for name, row in [*((it["name"], it) for it in (pods, lists, writes)), ("monthly cost", prices)]:
+            texts = [cell["text"].rstrip("*†") for cell in row["cells"]]
+            for at, tier in enumerate(tiers):
+                if row is lists and ("suite-4/lists", tier.lower()) in LOWER_BOUNDS:
+                    texts[at] = "not established"
+            lines.append([name, *texts])
+        return markdown_table([data["heading"], *tiers], lines)
 
-    def table(self, name: str, architectures: str, case: str) -> str:
-        """`case` is a word in the title of a stress test, or a scenario whose failed requests are shown."""
-        result, lines = self.results[name], []
-        if rows := [it for it in result.rows(case) if it["figure"] == "failed requests"]:
-            heading = "failed requests in 15 minutes when the worst zone fails"
-        else:
-            rows = [it for it in result.data["year"]["stress_tests"] if case in it["when"]]
-            heading = f"stress test: time lost when {rows[0]['when']}"
+    def table(self, architectures: str, scenarios: str) -> str:
+        headings = ["architecture", "nodes at the peak", "monthly cost", "targets", "time lost a year"]
+        for scenario in scenarios.split(","):
+            headings.append(f"failed requests when {self.results['compute'].rows(scenario)[0]['when']}")
+        lines = []
         for it in architectures.split(","):
-            figures = [result.year(it)["time_lost"], result.sample(rows[0], it)]
-            lines.append([it, f"{price(result, it):,} USD", *(figure["mean"]["text"] for figure in figures)])
-        return markdown_table(["architecture", "monthly cost", "time lost a year", heading], lines)
+            year = self.study_with(it).year(column(it))["time_lost"]["mean"]["text"]
+            line = [f"`{it}`", self.nodes(it), f"{self.price(it):,} USD", self.verdict(it), year]
+            lines.append(line + [self.failed(scenario, it) for scenario in scenarios.split(",")])
+        return markdown_table(headings, lines)
 
     def bursts(self) -> str:
         small = self.results["suite-1"]

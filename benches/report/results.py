@@ -11,16 +11,18 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parent.parent
-SHOP = "benches/report/three-zones.toml"
+SHOP = "examples/three-tier/design.toml"
 OF_SHOP = f"benchmark --suite requests {SHOP}"
-NO_SPREAD = " ".join(f"--set deployments.{name}.topology_spread=[]" for name in ("web", "api", "cart"))
 ONE_TYPE = '[{name="all",requirements=["node.kubernetes.io/instance-type in m5.2xlarge"]}]'
+# Alternatives that have no name of their own, by the word that the template uses for them.
+CHANGES = {
+    "c6a": "resized,cluster.node_groups.general.instance_type=c6a.xlarge",
+    "db-cluster": "resized,dependencies.db.type=rds-multi-az-cluster",
+}
 # The studies of the shop on the page.
 STUDIES = {
     "compute": f"{OF_SHOP} karpenter auto-mode fargate spot karpenter-spot",
-    "network": f"{OF_SHOP} two-zones single-nat",
-    "endpoint": f"{OF_SHOP} public",
-    "unspread": f"{OF_SHOP} auto-mode {NO_SPREAD}",
+    "changes": f"{OF_SHOP} two-zones single-nat public {shlex.join(CHANGES.values())}",
 }
 PUBLISHED = STUDIES | {
     "suite-1": "benchmark --suite recovery",
@@ -28,6 +30,8 @@ PUBLISHED = STUDIES | {
     "burst-one-type": f"run three-ways-to-scale --set 'variants.0.node_pools={ONE_TYPE}'",
     "suite-4": "benchmark --suite control-plane",
 }
+# The limits of suite 4 that rest on how many API servers one client reaches. Runs exceed them, so the page omits them.
+LOWER_BOUNDS = {("suite-4/lists", "4xl"), ("suite-4/lists", "8xl")}
 COMMANDS = PUBLISHED | {"suite-2": "benchmark --suite requests"}
 
 Json = dict[str, Any]

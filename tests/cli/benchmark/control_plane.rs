@@ -33,7 +33,7 @@ fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
         "further connections reach more servers: {lists:?}"
     );
     assert_eq!([3, 4].map(|tier| are_requests_rejected(&dir, simulated[tier], 0.8, 1)), [false; 2]);
-    // `benches/report/check.py` runs all ten.
+    // `benches/report/check.py` runs the others.
     for point in [simulated[0], simulated[5]] {
         assert_eq!(point["failure"], "rejected");
         assert!(!are_requests_rejected(&dir, point, 0.8, 1), "{point}");
