@@ -340,10 +340,10 @@ impl<'a> ZoneSamplers<'a> {
         };
         for metric in [DEPENDENCY_DOWNTIME, PUBLIC_DOWNTIME] {
             let downtime = |index: usize| self.samplers[index].findings.total.iter().find(|it| it.name == metric);
-            for index in 0..self.samplers.len() {
+            for (index, sampler) in self.samplers.iter().enumerate() {
                 if let (Some(own), Some(other)) = (downtime(index), downtime(worst))
                     && is_clearly_worse(own, other)
-                    && can_replace(&self.samplers[index].findings)
+                    && can_replace(&sampler.findings)
                 {
                     worst = index;
                 }
