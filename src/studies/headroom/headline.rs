@@ -68,8 +68,9 @@ fn sentence_of_range(
     let zone = zone_lost.map(|it| format!(", {}", it.describe(study, limits.first()))).unwrap_or_default();
     // That figure is for the high end of the range.
     let zone = zone.strip_prefix(", and ").map_or(zone.clone(), |rest| format!(", and at most {rest}"));
+    let lost = zone_lost.map(ZoneLost::describe_lost_workloads).unwrap_or_default();
     format!(
-        "The cluster can grow {low} to {high}{how}{zone}. That range depends on {unknown}. {how_to_narrow}{earlier}"
+        "The cluster can grow {low} to {high}{how}{zone}. That range depends on {unknown}. {how_to_narrow}{lost}{earlier}"
     )
 }
 
@@ -107,7 +108,9 @@ fn sentence(
     let reach = leading.and_then(|limit| limit.breaks_at).unwrap_or(f64::INFINITY);
     let mut clauses = vec![figure(study, leading, reach)];
     // A cluster that is beyond a limit with all its zones needs no second figure.
-    clauses.extend(zone_lost.filter(|_| reach > 1.0).map(|it| it.describe(study, leading)));
+    let zone_lost = zone_lost.filter(|_| reach > 1.0);
+    clauses.extend(zone_lost.map(|it| it.describe(study, leading)));
+    let lost = zone_lost.map(ZoneLost::describe_lost_workloads).unwrap_or_default();
     let earlier = earlier_limit(study, limits, reach);
     // An optional next step would hide the limit that may come first.
     let is_needed = reach <= study.required_growth;
@@ -123,7 +126,7 @@ fn sentence(
         }
         (None, None) => String::new(),
     };
-    clauses.join(", ") + &further
+    clauses.join(", ") + &lost + &further
 }
 
 fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {

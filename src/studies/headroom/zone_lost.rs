@@ -81,25 +81,29 @@ impl ZoneLost {
         if self.is_only_zone {
             return "but it cannot lose its only zone".to_owned();
         }
-        let lost = match &self.lost_workloads[..] {
-            [] => String::new(),
-            names => format!(", which can take {} down", format_names(names)),
-        };
         let Some((limit, growth)) = self.limit.as_ref().zip(self.breaks_at()) else {
-            return format!("even with a zone lost{lost}");
+            return "even with a zone lost".to_owned();
         };
         let (name, reach, required) = (&limit.today.name, format_reach(growth), study.required_growth);
         let assumed = if limit.is_known() { "" } else { " on assumed values" };
         let short =
             if growth <= required && study.requires_zone_loss { format!(", not {required}x") } else { String::new() };
         match nearest.filter(|it| it.today.name == *name) {
-            _ if growth <= 1.0 => format!("but today's peak is too much with a zone lost{lost} (limit: {name})"),
-            Some(_) => format!("and {reach} with a zone lost{short}{lost}"),
+            _ if growth <= 1.0 => format!("but today's peak is too much with a zone lost (limit: {name})"),
+            Some(_) => format!("and {reach} with a zone lost{short}"),
             None if nearest.is_none() => {
-                format!("but one does at {reach}{assumed} with a zone lost{short}{lost} (limit: {name})")
+                format!("but one does at {reach}{assumed} with a zone lost{short} (limit: {name})")
             }
-            None => format!("and {reach}{assumed} with a zone lost{short}{lost} (limit: {name})"),
+            None => format!("and {reach}{assumed} with a zone lost{short} (limit: {name})"),
         }
+    }
+
+    /// Returns a further sentence for the headline, with the full stop before it, or nothing if no workload is lost.
+    pub fn describe_lost_workloads(&self) -> String {
+        if self.is_only_zone || self.lost_workloads.is_empty() {
+            return String::new();
+        }
+        format!(". Losing a zone can take {} down", format_names(&self.lost_workloads))
     }
 
     pub fn to_json(&self, decides: bool) -> Value {
