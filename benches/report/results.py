@@ -19,10 +19,12 @@ CHANGES = {
     "c6a": "resized,cluster.node_groups.general.instance_type=c6a.xlarge",
     "db-cluster": "resized,dependencies.db.type=rds-multi-az-cluster",
 }
+# The first study gives this to its resized rows by itself, because it has NodePools.
+AUTOSHIFT = "--set cluster.zonal_shift=true --set zonal_shift.autoshift=true"
 # The studies of the shop on the page.
 STUDIES = {
     "compute": f"{OF_SHOP} karpenter auto-mode fargate spot karpenter-spot",
-    "changes": f"{OF_SHOP} two-zones single-nat public {shlex.join(CHANGES.values())}",
+    "changes": f"{OF_SHOP} two-zones single-nat public {shlex.join(CHANGES.values())} {AUTOSHIFT}",
 }
 PUBLISHED = STUDIES | {
     "suite-1": "benchmark --suite recovery",
