@@ -118,14 +118,19 @@ pub(crate) fn build(
             own_cluster::build(source, it, overrides.clone(), hooks)
         })
     };
-    if !source.is_about_capacity() {
-        return build(scenario);
-    }
+    if source.is_about_capacity() { build_excusing_failovers(scenario, build) } else { build(scenario) }
+}
+
+/// Builds a scenario of `size`, with the service limits in place of its default objective where they can replace it.
+/// No size shortens a failover, and only those limits can tell it from a lack of capacity.
+fn build_excusing_failovers(
+    mut scenario: Item,
+    build: impl Fn(Item) -> Result<Model, InputErrors>,
+) -> Result<Model, InputErrors> {
     let model = build(scenario.clone())?;
     if !traffic::counts_failover_against_capacity(&model) {
         return Ok(model);
     }
-    // No size shortens a failover, and only the service limits can tell it from a lack of capacity.
     scenario.set("service_limits", Item { line: scenario.line, node: tree::Node::Flag(true) });
     let with_limits = build(scenario)?;
     Ok(if traffic::counts_failover_against_capacity(&with_limits) { model } else { with_limits })

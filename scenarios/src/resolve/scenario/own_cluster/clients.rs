@@ -159,9 +159,7 @@ fn private_peers(cluster: &Cluster) -> Vec<Peer> {
 /// Returns whether `peer` is the only security group of one of `clients`. That client then stands for the hosts in the group.
 fn is_group_of_any(peer: &Peer, clients: &[&Client]) -> bool {
     let Peer::Group(group) = peer else { return false };
-    clients.iter().any(
-        |it| matches!(&it.place, ClientLocation::Subnet { groups, .. } if groups[..] == *std::slice::from_ref(group)),
-    )
+    clients.iter().any(|it| matches!(&it.place, ClientLocation::Subnet { groups, .. } if groups[..] == [*group]))
 }
 
 fn admin(name: &str) -> Table {
