@@ -34,6 +34,9 @@ const RATED_SCENARIOS: [&str; 6] =
 /// A scenario whose only targets for the latency and availability of requests are those of the user.
 const TARGETS_SCENARIO: &str = "incidents/capacity";
 
+/// The load at which the nodes are counted for their rates of failure, as in `availability`. A suite runs at the peak.
+const MEDIAN_LOAD: &str = "load_at=50%";
+
 /// The length of a shortened fault, and that of its run.
 const SHORT_FAULT: SimDuration = SimDuration::from_mins(15);
 const SHORT_RUN: SimDuration = SimDuration::from_mins(32);
@@ -205,7 +208,8 @@ impl PlannedYear {
         at_peak.plan.objectives = source.model(TARGETS_SCENARIO, &[]).map(|it| it.plan.objectives).unwrap_or_default();
         let normal_operation = at_peak.has_traffic().then(|| Arc::new(steady_at_peak(&at_peak)));
         let baseline = load(BASELINE_SCENARIO, &[])?;
-        let year = Year { baseline: &baseline, nodes: Nodes::of(&baseline), custom_rates, has_mean_durations: true };
+        let nodes = Nodes::of(&*load(BASELINE_SCENARIO, &[MEDIAN_LOAD.to_owned()])?);
+        let year = Year { baseline: &baseline, nodes, custom_rates, has_mean_durations: true };
         let mut planned = Vec::new();
         let failures = year.failures().into_iter().filter(|it| !it.variants.is_empty());
         for mut incident in failures.chain(year.routine_changes()) {

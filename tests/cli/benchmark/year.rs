@@ -81,6 +81,23 @@ fn benchmark_agrees_with_availability_and_with_its_own_rows() {
 
 #[test]
 #[ignore = "slow"]
+fn nodes_that_follow_a_daily_curve_fail_as_often_in_benchmark_as_in_availability() {
+    let workloads = "[[deployments]]\nname = 'web'\nreplicas = 3\nhpa_min = 3\nhpa_max = 20\nhpa_target = '10%'\n\
+        cpu = '1'\nmemory = '2Gi'\nservice_time = '500ms'\ncpu_per_request = '500ms'\n\
+        [[load_balancers]]\nname = 'web'\ntype = 'alb'\n\
+        [[traffic]]\nname = 'web'\nshape = 'daily'\nrate = '0.5/s'\npeak = '2/s'\n";
+    let dir = dir_with("fargate", workloads);
+    let others = ["zone-outage", "two-zones-lost", "zone-cut-off", "no-new-nodes", "node-upgrade", "rollout"];
+    let options = format!("--replications 1 {}", others.map(|it| format!("--rate {it}=0")).join(" "));
+    let benchmark = run_study(&dir, &format!("benchmark it.toml {options}"));
+    let availability = run_study(&dir, &format!("availability -f it.toml {options}"));
+    let [own, other] = [&benchmark["year"]["architectures"][0], &availability["time_lost"]]
+        .map(|year| number(&incident(year, "node-failure")["events_a_year"]));
+    assert_eq!(own, other);
+}
+
+#[test]
+#[ignore = "slow"]
 fn rare_incident_decides_only_at_the_rate_that_is_named() {
     let (dir, line) = (TestDir::new(), "benchmark three-zones two-zones --replications 6");
     let result = run_study(&dir, line);
