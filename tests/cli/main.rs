@@ -75,6 +75,7 @@ mod service_backends;
 mod shards;
 mod short_summary;
 mod size;
+mod size_and_chance;
 mod snapshot;
 mod stuck_pods;
 mod studies;

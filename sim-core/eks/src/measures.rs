@@ -403,7 +403,7 @@ pub const CAPACITY: &[MetricDefinition] = rows! {
     "disk.evicted" => Count, Down, List, "pods evicted for disk space", "Pods that kubelets evicted for DiskPressure, or for exceeding their ephemeral storage limit. Reported if the size of an image or a pod's use of ephemeral storage is known.";
     "jobs.completion_time" => Seconds, Down, List, "completion time of the slowest Job", "Longest time from the creation of a Job until it has all its completions. For a Job that fails or still runs, the time until the end of the run is a lower bound. Reported if the run has a Job.";
     "pods.over_quota" => Count, Down, List, "pods refused by quotas", "Replicas that ResourceQuotas do not admit at the start of the run, or after a scale-out during the warm-up.";
-    "pods.without_capacity" => Count, Down, List, "pods without node capacity", "Pods of services that are Pending at the end of the run, and that more nodes in the healthy zones would start. Pods that wait for a volume, or for a zone that their constraints require, do not count.";
+    "pods.without_capacity" => Count, Down, List, "pods without node capacity", "Pods of services that are Pending at the end of the run, and that more nodes in the healthy zones would start. Pods that wait for a volume, or for a zone that their constraints require, do not count, nor does a node autoscaler's standby after the loss of a zone. Neither do replicas that a workload with an HPA has gained in the last three minutes, if a new node has joined since the last fault and theirs are starting, or if the autoscaler has had under 20 s to react.";
 };
 
 /// The metrics of a cluster with Fargate profiles.

@@ -5,6 +5,7 @@ mod blocked_changes;
 mod capacity_metrics;
 pub(crate) mod effort;
 mod hung_requests;
+mod launches;
 pub(crate) mod object_counts;
 pub(crate) mod placement;
 mod service_calls;
@@ -410,7 +411,7 @@ impl Run {
         };
         let mut record = DetailedRecord::new(record, details);
         blocked_changes::add_metrics(&world.model, &mut record, now);
-        capacity_metrics::add_pods_without_capacity(&world.model, &mut record);
+        capacity_metrics::add_pods_without_capacity(&world.model, &world.cluster.nodes, &mut record);
         record.record.measures.extend(measured.metrics);
         record
     }

@@ -2,11 +2,12 @@
 
 use super::survey::Cluster;
 use crate::studies::shared::Source;
-use crate::studies::shared::cluster_incidents::{SCENARIO, autoscaler_workloads};
+use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::root_cause::RootCause;
 use reports::diagnosis::{Cause, Subject};
 use scenarios::internal::{declared_name, place_of_nat_gateways, place_of_workload, place_with_directory};
 use scenarios::{Request, place_of_pool_key};
+use sim_eks::spec::Spec;
 
 /// Returns the path and line of a cause. For a setting that the cluster's file leaves at its default, only the file is
 /// known.
@@ -19,7 +20,8 @@ pub(super) fn locate(cause: &RootCause, cluster: &Cluster, source: &Source<'_>) 
         Subject::Webhook(name) => model.webhooks.iter().find(|it| it.name == *name).and_then(|it| it.deployment),
         _ => None,
     };
-    let autoscaler = || autoscaler_workloads(model).next().filter(|_| cause.id.kind == Cause::AutoscalerUnavailable);
+    let autoscaler =
+        || Spec::of(model).node_autoscaler_workloads().next().filter(|_| cause.id.kind == Cause::AutoscalerUnavailable);
     let workload = workload.or_else(autoscaler).map(|index| model.workload_full_name(index));
     let workload =
         workload.as_deref().or(cause.id.service().filter(|_| matches!(cause.id.object, Subject::Workload(_))));

@@ -351,7 +351,8 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
         "api_server.count=2",
     ];
     // A node autoscaler exits when it cannot renew its Lease, and has nothing to do without the API anyway.
-    let disabled_workloads = autoscaler_workloads(model).map(|index| model.workload_full_name(index)).collect();
+    let disabled_workloads =
+        Spec::of(model).node_autoscaler_workloads().map(|index| model.workload_full_name(index)).collect();
     all.push(Incident { disabled_workloads, ..Incident::new(Event::ApiOutage, Scope::Cluster, &api_servers) });
     all
 }
@@ -369,7 +370,7 @@ fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
         !is_application(model, *index)
             || graph.services().iter().any(|service| service.proxies.contains(index))
             || model.webhooks.iter().any(|webhook| webhook.deployment == Some(*index))
-            || autoscaler_workloads(model).any(|autoscaler| autoscaler == *index)
+            || Spec::of(model).node_autoscaler_workloads().any(|autoscaler| autoscaler == *index)
     };
     let restarts = running_workloads(model).filter(is_component).map(|index| {
         let name = model.workload_full_name(index);
@@ -419,7 +420,7 @@ fn quiet_hour_incidents(model: &Model, incidents: &[Incident]) -> Vec<Incident> 
 fn stressors(model: &Model) -> Vec<Incident> {
     let stressor = |event, set: &str| Incident::new(event, Scope::Cluster, &[set]);
     let mut all = vec![stressor(Event::NoNewNodes, "faults+=capacity.shortage,duration=30m")];
-    for name in autoscaler_workloads(model).map(|index| model.workload_full_name(index)) {
+    for name in Spec::of(model).node_autoscaler_workloads().map(|index| model.workload_full_name(index)) {
         let set = format!("faults+=pod.crash_loop,deployment={name},duration=30m");
         let outage = stressor(Event::ControllerOutage, &set).with_target(&name);
         all.push(Incident { disabled_workloads: vec![name], ..outage });
@@ -438,9 +439,4 @@ fn node_group_losses(model: &Model) -> Vec<Incident> {
     };
     let has_others = groups_with_nodes(model).count() > 1;
     groups_with_nodes(model).filter(|_| has_others).map(loss).collect()
-}
-
-/// Returns the workloads that run the Cluster Autoscaler or Karpenter.
-pub(crate) fn autoscaler_workloads(model: &Model) -> impl Iterator<Item = usize> {
-    model.autoscaler.iter().chain(&model.objects.node_autoscaling.second).filter_map(|autoscaler| autoscaler.deployment)
 }

@@ -8,7 +8,6 @@ use super::groups::{is_autoscaled, max_autoscaled_size};
 use super::ip_addresses::{POD_IP_ADDRESSES_LABEL, cap_pod_slots_at_ip_addresses, format_address_count};
 use super::peak_load::raise_needs_to_peak_usage;
 use super::rejection_reason::{Rejection, RejectionReason, Resource, format_name_list};
-use crate::studies::shared::cluster_incidents::autoscaler_workloads;
 use sim_eks::plan::ZoneId;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
@@ -172,7 +171,7 @@ impl<'m> CapacityCheck<'m> {
             let mut pods = pods.clone();
             pods.fits.retain(|kind| Some(self.capacity.nodes[*kind].zone) != failed_zone);
             // Only the leader of an autoscaler works, so a standby may wait for the zone.
-            if failed_zone.is_some() && autoscaler_workloads(self.model).any(|it| it == workload) {
+            if failed_zone.is_some() && Spec::of(self.model).node_autoscaler_workloads().any(|it| it == workload) {
                 pods.replicas = pods.replicas.min(1);
             }
             // The members in the failed zone wait for their volumes, whatever nodes the others have.

@@ -2,6 +2,8 @@
 //! the fault.
 
 use super::run_analysis;
+use super::running_nodes::has_chance_scale_ups;
+use super::search::SizeCandidate;
 use crate::runs::Runner;
 use crate::runs::trial::{Task, Trial};
 use crate::studies::is_burstable;
@@ -11,14 +13,30 @@ use sim_kernel::SimDuration;
 use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
+/// The runs that show whether a scale-up before the fault is usual. The value is an assumption.
+const RUNS_TO_CONFIRM_SCALE_UP: u32 = 5;
+
+/// Runs a candidate to find its cost. That takes one run, unless an HPA may have added a node to it by chance.
+pub(super) fn price_candidate(candidate: &SizeCandidate, runner: &Runner<'_>) -> Result<Trial, StudyError> {
+    let (model, trial) = (&candidate.model, run_to_measure_cost(&candidate.model, runner)?);
+    if has_chance_scale_ups(model) && run_analysis::rejection_reason_for_early_scale_up(candidate, &trial).is_some() {
+        return repeat_to_measure_cost(model, RUNS_TO_CONFIRM_SCALE_UP, runner);
+    }
+    Ok(trial)
+}
+
 /// Runs a model to find its cost, which is measured before the first fault or change.
 pub(super) fn run_to_measure_cost(model: &Model, runner: &Runner<'_>) -> Result<Trial, StudyError> {
+    repeat_to_measure_cost(model, 1, runner)
+}
+
+fn repeat_to_measure_cost(model: &Model, runs: u32, runner: &Runner<'_>) -> Result<Trial, StudyError> {
     // Run the model to its end in two cases. If it has burstable instances, their surplus CPU credits depend on the
     // load of the whole run. If it has no fault or change, the cost is measured over the whole run.
     let has_credits = model.cluster.offerings().any(|(_, offering)| is_burstable(&offering.instance_type));
     match has_credits || model.objects.first_step(model).is_none() {
-        true => run_in_one_zone(model.clone(), 1, runner),
-        false => run_until_first_fault_or_change(model, 1, runner),
+        true => run_in_one_zone(model.clone(), runs, runner),
+        false => run_until_first_fault_or_change(model, runs, runner),
     }
 }
 

@@ -13,9 +13,10 @@ use reports::internal::{chance_of_outage, judged_metric};
 use reports::{Cell, Column};
 use sim_eks::Model;
 use sim_eks::internal::DownReasonKind;
-use sim_eks::objects::MeasuredLoad;
+use sim_eks::objects::{MeasuredLoad, ServiceLimits};
 use sim_eks::quantity::counted;
 use sim_eks::record::{SERVICES_OVER_LIMIT, UnschedulablePods, unit_of};
+use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::internal::{is_frequent, may_hide_miss};
 use sim_study::{Findings, Objective, Unit, VerdictStatus};
@@ -390,7 +391,17 @@ pub(super) fn avoidable_outages(trial: &Trial) -> Vec<Outage> {
     };
     let mut outages = trial.outcomes.outages(downtime);
     outages.retain(|outage| outage.lasts_at_least(shortest_outage_s(trial)) && outage.replicas != 1);
+    outages.retain(|outage| !is_short_autoscaler_outage(outage, &trial.model));
     outages
+}
+
+/// A node autoscaler exits when it loses the API server, which can happen at any size. A short outage of it only
+/// makes pods wait, and the objectives judge that. The default limit applies even if the scenario judges no limits.
+pub(super) fn is_short_autoscaler_outage(outage: &Outage, model: &Model) -> bool {
+    let is_autoscaler =
+        Spec::of(model).node_autoscaler_workloads().any(|index| model.workload_full_name(index) == outage.name);
+    let is_short = !outage.is_unfinished && outage.downtime_s < ServiceLimits::DEFAULT_OTHER.as_secs_f64();
+    is_autoscaler && is_short && !outage.is_over_limit
 }
 
 /// Returns whether other nodes might prevent an outage with this reason. No size protects a primary, which is a single

@@ -13,13 +13,15 @@ use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use sim_eks::quantity::counted;
 use sim_eks::record::NodeGroupUse;
-use sim_kernel::internal::SortedSet;
+use sim_eks::spec::Spec;
+use sim_kernel::internal::{CompactSort, SortedSet};
 use sim_study::Unit;
 
 /// The nodes that ran in the simulation of one candidate size.
 pub(super) struct RunningNodes<'r> {
     model: &'r Model,
-    /// The nodes and resource requests of each node group, taken from the run that had the most nodes before the fault.
+    /// The nodes and resource requests of each node group, taken from the run that had the most nodes before the fault,
+    /// or from the median one of those with a detailed record if [`has_chance_scale_ups`].
     /// The exception is each group's `peak` node count, which is the maximum over all runs with a detailed record.
     groups: Vec<NodeGroupUse>,
     /// The highest number of Ready nodes in any run, excluding Fargate nodes.
@@ -57,12 +59,22 @@ impl Utilization {
     }
 }
 
+/// Returns whether an HPA follows random requests. It then asks for more pods than usual in a few runs, and any size
+/// without much free capacity gets another node in those. Only a zonal fault leaves several detailed records to tell
+/// such runs from the usual ones.
+pub(super) fn has_chance_scale_ups(model: &Model) -> bool {
+    model.has_traffic() && Spec::of(model).workloads().any(|workload| workload.has_hpa())
+}
+
 impl<'r> RunningNodes<'r> {
     /// Collects the nodes from a trial's records. Returns `None` if the cluster has no steady state before the fault.
     pub fn of(trial: &'r Trial) -> Option<RunningNodes<'r>> {
         let records = || trial.records.iter().chain(trial.other_zones.iter().flat_map(|zone| &zone.records));
         let runs = || records().filter_map(|record| Some(&record.details.baseline.as_ref()?.node_groups));
-        let mut groups = runs().max_by_key(|groups| groups.iter().map(NodeGroupUse::nodes).sum::<u32>())?.clone();
+        let mut by_node_count = Vec::from_iter(runs());
+        by_node_count.compact_sort_by_key(|groups| groups.iter().map(NodeGroupUse::nodes).sum::<u32>());
+        let median = by_node_count.get(by_node_count.len() / 2);
+        let mut groups = if has_chance_scale_ups(&trial.model) { median } else { by_node_count.last() }?.to_vec();
         let mut is_ip_limited = false;
         for (index, group) in groups.iter_mut().enumerate() {
             let unusable = slots_without_address(&trial.model, index, group);

@@ -1,7 +1,9 @@
 //! The metrics of capacity planning: the API load that was served, the time until etcd is full, and what growth costs.
 
+use super::launches::Launches;
 use crate::engine::clients::in_cluster::unhindered_rate;
 use crate::engine::clients::state::Clients;
+use crate::engine::cluster::node::Node;
 use crate::engine::controllers::job::Job;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::faults::state::Faults;
@@ -85,19 +87,31 @@ fn pods_over_quota(model: &Model) -> u64 {
 }
 
 /// Adds `pods.without_capacity`, if an objective refers to it.
-pub(super) fn add_pods_without_capacity(model: &Model, record: &mut DetailedRecord) {
+pub(super) fn add_pods_without_capacity(model: &Model, nodes: &[Node], record: &mut DetailedRecord) {
     const METRIC: &str = "pods.without_capacity";
     if model.objectives.iter().all(|objective| objective.measure != METRIC) {
         return;
     }
-    let mut pods = 0;
+    let (mut launches, mut pods) = (Launches::of(model, nodes), 0);
     for waits in record.details.pod_waits.iter().flatten() {
         let is_service = model.deployments.get(waits.workload).is_some_and(|it| it.control.job.is_none());
-        if is_service && waits.waits.iter().any(|wait| lacks_capacity(waits, wait)) {
+        if !is_service || lacks_only_standby(model, waits) {
+            continue;
+        }
+        let unschedulable = Vec::from_iter(waits.waits.iter().filter(|wait| lacks_capacity(waits, wait)));
+        if !unschedulable.is_empty() && !launches.reserve_for_scale_up(waits, &unschedulable) {
             pods += u64::from(waits.pending_at_end);
         }
     }
     record.record.measures.push(count_metric(METRIC, pods));
+}
+
+/// Only the leader of a node autoscaler works, so its other replicas may wait for a lost zone.
+fn lacks_only_standby(model: &Model, waits: &WorkloadWaits) -> bool {
+    let (spec, missing) = (Spec::of(model), waits.waits.iter().filter(|wait| wait.is_unfinished).count());
+    spec.node_autoscaler_workloads().any(|workload| workload == waits.workload)
+        && spec.steps().any(|step| step.fails_whole_zone())
+        && missing < model.deployments[waits.workload].replicas as usize
 }
 
 fn lacks_capacity(waits: &WorkloadWaits, wait: &PodWait) -> bool {

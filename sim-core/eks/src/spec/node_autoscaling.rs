@@ -7,6 +7,12 @@ use crate::plan::{AutoscalerKind, NodeGroup};
 use std::ops::RangeInclusive;
 
 impl Spec<'_> {
+    /// Returns the workloads that run the Cluster Autoscaler or Karpenter.
+    pub fn node_autoscaler_workloads(self) -> impl Iterator<Item = usize> {
+        let autoscalers = self.plan.autoscaler.iter().chain(&self.objects.node_autoscaling.second);
+        autoscalers.filter_map(|autoscaler| autoscaler.deployment)
+    }
+
     /// Returns whether the cluster runs the Cluster Autoscaler, alone or in addition to Karpenter.
     pub fn has_cluster_autoscaler(self) -> bool {
         let mut autoscalers = self.plan.autoscaler.iter().chain(&self.objects.node_autoscaling.second);

@@ -230,7 +230,8 @@ impl ChosenSize<'_> {
         for name in over_limit.chain(with_pods).chain(without_pods) {
             names.extend(Some(name).filter(|name| !names.contains(name)));
         }
-        let is_compared = search.rejects_avoidable_outages || replicated.is_empty();
+        let has_excused_outage = replicated.iter().any(|it| run_analysis::is_short_autoscaler_outage(it, &trial.model));
+        let is_compared = search.rejects_avoidable_outages && !has_excused_outage || replicated.is_empty();
         let size = if is_compared { "at any size" } else { "at this size, which the search allowed" };
         let verb = if names.len() == 1 { "goes" } else { "go" };
         let longest =

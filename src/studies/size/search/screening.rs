@@ -5,7 +5,7 @@ use super::{CandidateState, SizeCandidate, SizeSearch};
 use crate::runs::Runner;
 use crate::studies::shared::limits::exceeded_own_quota;
 use crate::studies::size::capacity_check::CapacityCheck;
-use crate::studies::size::pricing::{monthly_cost, run_in_one_zone, run_to_measure_cost};
+use crate::studies::size::pricing::{monthly_cost, price_candidate, run_in_one_zone};
 use crate::studies::size::rejection_reason::{Rejection, RejectionReason};
 use crate::studies::size::running_nodes::RunningNodes;
 use crate::studies::size::size_sequence::has_zone_failure;
@@ -90,7 +90,7 @@ impl SizeSearch {
         }
         let candidates: Vec<&SizeCandidate> = possible.iter().map(|entry| entry.candidate).collect();
         possible = runner.parallel_map(&candidates, |&candidate| {
-            let trial = run_to_measure_cost(&candidate.model, runner)?;
+            let trial = price_candidate(candidate, runner)?;
             let rejection_reason = run_analysis::rejection_reason_for_early_scale_up(candidate, &trial)
                 .or_else(|| RunningNodes::of(&trial)?.rejection_reason_for_peak_usage());
             let whole = rejection_reason
