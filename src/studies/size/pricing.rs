@@ -4,6 +4,7 @@
 use super::run_analysis;
 use super::running_nodes::has_chance_scale_ups;
 use super::search::SizeCandidate;
+use super::size_sequence::has_zone_failure;
 use crate::runs::Runner;
 use crate::runs::trial::{Task, Trial};
 use crate::studies::is_burstable;
@@ -19,7 +20,11 @@ const RUNS_TO_CONFIRM_SCALE_UP: u32 = 5;
 /// Runs a candidate to find its cost. That takes one run, unless an HPA may have added a node to it by chance.
 pub(super) fn price_candidate(candidate: &SizeCandidate, runner: &Runner<'_>) -> Result<Trial, StudyError> {
     let (model, trial) = (&candidate.model, run_to_measure_cost(&candidate.model, runner)?);
-    if has_chance_scale_ups(model) && run_analysis::rejection_reason_for_early_scale_up(candidate, &trial).is_some() {
+    let has_several_records = has_zone_failure(model);
+    if has_several_records
+        && has_chance_scale_ups(model)
+        && run_analysis::rejection_reason_for_early_scale_up(candidate, &trial).is_some()
+    {
         return repeat_to_measure_cost(model, RUNS_TO_CONFIRM_SCALE_UP, runner);
     }
     Ok(trial)

@@ -4,22 +4,18 @@
 
 use crate::engine::cluster::node::{Instance, Node};
 use crate::model::Model;
+use crate::objects::{LAUNCH_TIME_MAX, REACTION_TIME_MAX};
 use crate::quantity::Resources;
 use crate::record::{PodWait, WorkloadWaits};
 use crate::spec::Spec;
-use sim_kernel::SimDuration;
-
-/// The time in which an autoscaler sees a pod and launches its instance. It is assumed: two scans of the Cluster Autoscaler.
-const REACTION_TIME_MAX: SimDuration = SimDuration::from_secs(20);
-/// The longest wait for a new node that is no sign of a problem. It is assumed, and about twice the usual one.
-const LAUNCH_TIME_MAX: SimDuration = SimDuration::from_mins(3);
 
 /// The instances that were launched after the last fault or change of a run had begun.
 pub(super) struct Launches<'m> {
     model: &'m Model,
     /// Whether one has become Ready, which shows that the cluster can still get nodes.
     has_any_joined: bool,
-    /// The group and the unreserved resources of each that has no pods yet.
+    /// The group and the unreserved resources of each that still awaits its pods. The resources are an upper bound, so
+    /// a group that cannot grow any further is left out.
     empty_nodes: Vec<(usize, Resources)>,
 }
 
@@ -31,8 +27,7 @@ impl<'m> Launches<'m> {
             // A Fargate node has no offering.
             let Some(offering) = model.cluster.find_offering(node.offering) else { continue };
             launches.has_any_joined |= node.has_been_ready();
-            let is_alive = matches!(node.instance(), Instance::Boots | Instance::Runs { .. });
-            if is_alive && !node.is_cordoned() && node.pods().is_empty() {
+            if is_awaiting_pods(node, model) && !is_group_full(node, nodes, model) {
                 launches.empty_nodes.push((node.group.index(), offering.allocatable));
             }
         }
@@ -49,12 +44,12 @@ impl<'m> Launches<'m> {
         for wait in unschedulable {
             let Some(index) = wait.steps.last().and_then(|step| step.rejection) else { return false };
             let (failure, waited) = (&waits.rejections[usize::from(index)], wait.until.saturating_since(wait.from()));
-            if wait.lost_on.is_some() || waited >= LAUNCH_TIME_MAX {
+            let can_grow = failure.is_autoscaled && failure.limited_group.is_none();
+            if wait.lost_on.is_some() || waited >= LAUNCH_TIME_MAX || !can_grow {
                 return false;
             }
-            let awaits_autoscaler =
-                waited < REACTION_TIME_MAX && failure.is_autoscaled && failure.limited_group.is_none();
-            if !self.reserve(&failure.groups, self.model.deployments[waits.workload].requests) && !awaits_autoscaler {
+            let requests = self.model.deployments[waits.workload].requests;
+            if !self.reserve(&failure.groups, requests) && waited >= REACTION_TIME_MAX {
                 return false;
             }
         }
@@ -73,4 +68,18 @@ impl<'m> Launches<'m> {
         }
         false
     }
+}
+
+/// Returns whether a node is starting without being overdue, or has just become Ready and has no pods.
+fn is_awaiting_pods(node: &Node, model: &Model) -> bool {
+    let is_recent = node.launched.is_some_and(|at| model.end().saturating_since(at) < LAUNCH_TIME_MAX);
+    let is_alive = matches!(node.instance(), Instance::Boots | Instance::Runs { .. });
+    is_recent && is_alive && !node.is_cordoned() && (!node.has_been_ready() || node.pods().is_empty())
+}
+
+/// Returns whether the node group of `node` has its maximum size. A NodePool has none.
+fn is_group_full(node: &Node, nodes: &[Node], model: &Model) -> bool {
+    let group = &model.cluster.node_groups[node.group.index()];
+    let members = nodes.iter().filter(|it| it.group == node.group && it.instance() != Instance::Terminated);
+    group.pool.is_none() && members.count() >= group.max as usize
 }
