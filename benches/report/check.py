@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from results import LOWER_BOUNDS, SHOP, STUDIES, Json, Result, orderings, parse_arguments, run
 
 SEEDS = (1, 2, 3)
+# The requests in flight from which a client of the API server opens another HTTP/2 connection.
+STREAMS_PER_CONNECTION = 100
 
 # What is claimed, whether it holds, and its case.
 Claim = tuple[str, bool, str]
@@ -42,6 +44,9 @@ def differences(stated: Result, repeated: Result) -> Iterator[Claim]:
     one, other = stated.data["choice"], repeated.data["choice"]
     if one["decided"] and other["decided"]:
         yield "no decided choice changes", one["architecture"] == other["architecture"], stated.data["title"]
+    if "architectures" in stated.data:
+        for first, second in zip(stated.data["architectures"], repeated.data["architectures"], strict=True):
+            yield "no size changes", first.get("set") == second.get("set"), first["name"]
     for row, again in zip(stated.data["scorecard"]["rows"], repeated.data["scorecard"]["rows"], strict=True):
         for worse in stated.columns:
             for better in stated.sample(row, worse)["worse_than"]:
@@ -78,10 +83,17 @@ def availability(arguments: argparse.Namespace, result: Result, architecture: st
         yield "an incident agrees with availability", agrees, f"{architecture}, {incident['name']}"
 
 
+def uses_one_connection(dot: Json) -> bool:
+    """Uses Little's law. A further connection may reach an idle API server, so that more load gives a lower latency."""
+    return bool(10 ** dot["x"] * dot["y"] < STREAMS_PER_CONNECTION)
+
+
 def curves(result: Result) -> Iterator[Claim]:
     for chart in result.data["pictures"]:
         for curve in chart["curves"]:
-            pairs = itertools.combinations(curve["dots"], 2)
+            pairs = list(itertools.combinations(curve["dots"], 2))
+            if "lists" in chart["title"] and ("suite-4/lists", curve["label"].lower()) in LOWER_BOUNDS:
+                pairs = [(earlier, later) for earlier, later in pairs if uses_one_connection(earlier)]
             rises = all(later["interval"][1] + 1e-9 >= earlier["interval"][0] for earlier, later in pairs)
             yield "no curve falls", rises, f"{chart['title']}, {curve['label']}, seed {result.data['seed']}"
 
