@@ -5,6 +5,9 @@ use serde_json::Value;
 
 const SHOP: &str = include_str!("../../examples/three-tier/design.toml");
 
+/// After the first of these, a node is starting when the run ends. After the second, no autoscaler has reacted yet.
+const LATE_SURGES: [&str; 2] = ["19m", "19m20s"];
+
 /// Three nodes hold nine of these pods, and a pod serves 10 requests a second. One node stops at 2m, and is replaced.
 /// From `surge_at`, the HPA wants twelve pods.
 fn surge(surge_at: &str, max_nodes: u32, more: &str) -> String {
@@ -35,34 +38,39 @@ fn pending_and_counted_pods(scenario: &str) -> [f64; 2] {
 #[test]
 #[ignore = "slow"]
 fn pod_that_an_hpa_has_just_added_does_not_lack_capacity_while_nodes_can_be_launched() {
-    let [pending, counted] = pending_and_counted_pods(&surge("19m", 6, ""));
-    assert!(pending > 0.0);
-    assert_eq!(counted, 0.0);
+    for surge_at in LATE_SURGES {
+        let [pending, counted] = pending_and_counted_pods(&surge(surge_at, 6, ""));
+        assert!(pending > 0.0, "{surge_at}");
+        assert_eq!(counted, 0.0, "{surge_at}");
+    }
 }
 
 #[test]
 #[ignore = "slow"]
-fn pod_that_an_hpa_has_just_added_lacks_capacity_if_no_node_can_come() {
-    let shortage = "{ kind = 'capacity.shortage', at = '15m' }";
-    let cases = [
-        ("at the maximum", surge("19m", 3, "")),
-        (
-            "too close to the maximum",
-            surge("19m", 4, "")
-                .replace("hpa_max = 12", "hpa_max = 24")
-                .replace("replicas = 6", "replicas = 9")
-                .replace("hpa_min = 6", "hpa_min = 9"),
-        ),
-        ("shortage", surge("19m", 6, shortage)),
-        (
-            "autoscaler ignores them",
-            surge("19m", 6, "") + "parameters.cluster_autoscaler.new_pod_scale_up_delay = '10m'\n",
-        ),
-    ];
-    for (name, scenario) in cases {
-        let [pending, counted] = pending_and_counted_pods(&scenario);
-        assert!(pending > 0.0, "{name}");
-        assert_eq!(counted, pending, "{name}");
+fn pod_that_an_hpa_has_just_added_lacks_capacity_if_no_node_comes() {
+    for at in LATE_SURGES {
+        let cases = [
+            ("at the maximum", surge(at, 3, "")),
+            (
+                "too close to the maximum",
+                surge(at, 4, "")
+                    .replace("hpa_max = 12", "hpa_max = 24")
+                    .replace("replicas = 6", "replicas = 9")
+                    .replace("hpa_min = 6", "hpa_min = 9"),
+            ),
+            ("shortage", surge(at, 6, "{ kind = 'capacity.shortage', at = '15m' }")),
+            ("shortage until the end", surge(at, 6, "{ kind = 'capacity.shortage', at = '15m', duration = '5m' }")),
+            (
+                "autoscaler ignores them",
+                surge(at, 6, "") + "parameters.cluster_autoscaler.new_pod_scale_up_delay = '10m'\n",
+            ),
+            ("nodes boot too slowly", surge(at, 6, "") + "parameters.node_group.boot_time = '6m'\n"),
+        ];
+        for (name, scenario) in cases {
+            let [pending, counted] = pending_and_counted_pods(&scenario);
+            assert!(pending > 0.0, "{name}, {at}");
+            assert_eq!(counted, pending, "{name}, {at}");
+        }
     }
 }
 

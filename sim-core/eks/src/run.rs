@@ -4,8 +4,8 @@ mod baseline;
 mod blocked_changes;
 mod capacity_metrics;
 pub(crate) mod effort;
+mod extension;
 mod hung_requests;
-mod launches;
 pub(crate) mod object_counts;
 pub(crate) mod placement;
 mod service_calls;
@@ -232,6 +232,7 @@ impl Run {
         let work = self.work();
         Effort::add_run(self.simulated_requests() - self.shared_requests);
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
+        let extension = capacity_metrics::prepare_extension(&self.simulation);
         self.simulation.act(|Engine(world), calendar| world.stop_batching_lease_requests(now, calendar));
         let mut world = self.simulation.model.0;
         let zone_name = |zone: ZoneId| world.model.zone_name(zone);
@@ -411,7 +412,7 @@ impl Run {
         };
         let mut record = DetailedRecord::new(record, details);
         blocked_changes::add_metrics(&world.model, &mut record, now);
-        capacity_metrics::add_pods_without_capacity(&world.model, &world.cluster.nodes, &mut record);
+        capacity_metrics::add_pods_without_capacity(&world.model, extension, &mut record);
         record.record.measures.extend(measured.metrics);
         record
     }

@@ -24,9 +24,6 @@ pub(crate) const ACTIVITY_DELAY: [SimDuration; 2] = [SimDuration::from_secs(3), 
 /// Source: `Schedule` in kubernetes-sigs/karpenter, pkg/controllers/provisioning/provisioner.go.
 pub(crate) const SCHEDULING_TIMEOUT: SimDuration = SimDuration::from_mins(1);
 
-/// The time in which an autoscaler sees a pod and launches its instance. It is assumed: two scans of the Cluster Autoscaler.
-pub(crate) const REACTION_TIME_MAX: SimDuration = SimDuration::from_secs(20);
-
 /// The longest wait for a new node that is no sign of a problem. It is assumed, and about twice the usual one.
 pub(crate) const LAUNCH_TIME_MAX: SimDuration = SimDuration::from_mins(3);
 

@@ -1,9 +1,9 @@
 //! The metrics of capacity planning: the API load that was served, the time until etcd is full, and what growth costs.
 
-use super::launches::Launches;
+use super::extension::{RunExtension, is_new};
+use crate::engine::Engine;
 use crate::engine::clients::in_cluster::unhindered_rate;
 use crate::engine::clients::state::Clients;
-use crate::engine::cluster::node::Node;
 use crate::engine::controllers::job::Job;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::faults::state::Faults;
@@ -16,10 +16,11 @@ use crate::model::Model;
 use crate::plan::{Change, WorkloadCall};
 use crate::record::{DecidingFilter, DetailedRecord, PodWait, WaitPhase, WorkloadWaits};
 use crate::spec::Spec;
-use sim_kernel::SimTime;
+use sim_kernel::{SimTime, Simulation};
 use sim_study::Metric;
 use std::borrow::Cow;
 
+const PODS_WITHOUT_CAPACITY: &str = "pods.without_capacity";
 /// The rate from which a closed-loop client reports its throughput, in requests per second.
 const REPORTED_RATE_MIN: f64 = 1.0;
 /// The value of `etcd.time_to_quota` for a database that grows slower than this, or not at all: ten years.
@@ -86,24 +87,44 @@ fn pods_over_quota(model: &Model) -> u64 {
     refused.map(|(index, admitted, _)| u64::from(scaled.deployments[index].replicas - admitted)).sum()
 }
 
+fn judges_pods_without_capacity(model: &Model) -> bool {
+    model.objectives.iter().any(|objective| objective.measure == PODS_WITHOUT_CAPACITY)
+}
+
+/// Copies a run at its end, if `pods.without_capacity` may depend on what happens next.
+pub(super) fn prepare_extension(simulation: &Simulation<Engine>) -> Option<RunExtension> {
+    if judges_pods_without_capacity(&simulation.model.0.model) { RunExtension::of(simulation) } else { None }
+}
+
 /// Adds `pods.without_capacity`, if an objective refers to it.
-pub(super) fn add_pods_without_capacity(model: &Model, nodes: &[Node], record: &mut DetailedRecord) {
-    const METRIC: &str = "pods.without_capacity";
-    if model.objectives.iter().all(|objective| objective.measure != METRIC) {
+pub(super) fn add_pods_without_capacity(model: &Model, extension: Option<RunExtension>, record: &mut DetailedRecord) {
+    if !judges_pods_without_capacity(model) {
         return;
     }
-    let (mut launches, mut pods) = (Launches::of(model, nodes), 0);
+    let mut lacking = Vec::new();
     for waits in record.details.pod_waits.iter().flatten() {
         let is_service = model.deployments.get(waits.workload).is_some_and(|it| it.control.job.is_none());
-        if !is_service || lacks_only_standby(model, waits) {
-            continue;
-        }
-        let unschedulable = Vec::from_iter(waits.waits.iter().filter(|wait| lacks_capacity(waits, wait)));
-        if !unschedulable.is_empty() && !launches.reserve_for_scale_up(waits, &unschedulable) {
-            pods += u64::from(waits.pending_at_end);
+        let is_short = waits.waits.iter().any(|wait| lacks_capacity(waits, wait));
+        if is_service && is_short && !lacks_only_standby(model, waits) {
+            lacking.push(waits);
         }
     }
-    record.record.measures.push(count_metric(METRIC, pods));
+    if let Some(extension) = extension {
+        let growing = lacking.iter().filter(|waits| has_just_scaled_up(model, waits)).map(|waits| waits.workload);
+        let placed = extension.workloads_that_get_nodes(growing.collect());
+        lacking.retain(|waits| !placed.contains(&waits.workload));
+    }
+    let pods = lacking.iter().map(|waits| u64::from(waits.pending_at_end)).sum();
+    record.record.measures.push(count_metric(PODS_WITHOUT_CAPACITY, pods));
+}
+
+/// Returns whether a workload has an HPA, and all of its replicas that lack capacity were just added.
+fn has_just_scaled_up(model: &Model, waits: &WorkloadWaits) -> bool {
+    let unschedulable = Vec::from_iter(waits.waits.iter().filter(|wait| lacks_capacity(waits, wait)));
+    let is_each_known = unschedulable.len() >= waits.pending_at_end as usize || waits.unlisted == 0;
+    Spec::of(model).workload(waits.workload).has_hpa()
+        && is_each_known
+        && unschedulable.iter().all(|wait| wait.lost_on.is_none() && is_new(wait.from(), wait.until))
 }
 
 /// Only the leader of a node autoscaler works, so its other replicas may wait for a lost zone.
