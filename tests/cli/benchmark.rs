@@ -112,6 +112,19 @@ fn first_image_pulls_of_a_short_run_are_not_billed_for_a_month() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn image_pulls_in_the_minute_before_a_fault_are_not_billed_for_a_month() {
+    let dir = TestDir::new();
+    dir.write("design.toml", include_str!("../../examples/three-tier/design.toml"));
+    // In this run, an image is pulled before the fault. Three gateways and their assumed data cost 140 USD a month.
+    let line = "run suite-2/peak-nat-lost design.toml --set architecture=karpenter --replications 1 --sensitivity off";
+    let record = crate::studies::parse_json(&dir.run(&format!("{line} --format json")).1);
+    let mut estimates = record["findings"]["total"].as_array().expect("a list").iter();
+    let cost = estimates.find(|it| it["name"] == "cost.month.nat_gateways").expect("the metric");
+    assert_eq!(cost["mean"].as_f64().map(f64::round), Some(140.0));
+}
+
+#[test]
 fn surge_of_a_built_in_scenario_starts_from_the_peak_of_a_daily_curve() {
     let path = PathBuf::from(format!("{}/examples/three-tier/design.toml", env!("CARGO_MANIFEST_DIR")));
     let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();

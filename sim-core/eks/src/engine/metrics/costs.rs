@@ -45,8 +45,9 @@ pub struct RunCost {
     /// The bill lines of the period before the first fault or change, and the length of that period in hours. `None` if
     /// the run has no fault or change.
     baseline: Option<(Vec<BillLine>, f64)>,
-    /// The lines without image pulls, if the run is shorter than an hour. A node pulls an image once, so the pulls of
-    /// a few minutes do not go on for a month.
+    /// The cost of the one-off image pulls that `baseline` omits.
+    baseline_pulls_usd: f64,
+    /// The lines without one-off image pulls, if the run has any and has no baseline.
     recurring_lines: Option<Vec<BillLine>>,
     /// The lines of the mean hour of a day, if the run holds one level of a traffic curve.
     mean_hour: Option<Vec<BillLine>>,
@@ -56,19 +57,24 @@ impl RunCost {
     /// Computes the cost of a run that ends at `end`.
     pub fn of(bill: &Bill, baseline: Option<&BaselineBill>, plan: &Plan, end: SimTime) -> Self {
         let hours = hours_after_warm_up(plan, end);
+        let mut baseline_pulls_usd = 0.0;
         let baseline = baseline.map(|baseline| {
             let hours = baseline.lasted.as_secs_f64() / SECONDS_PER_HOUR;
-            (bill_lines_for_period(&baseline.bill, plan, baseline.end, hours), hours)
+            let all = bill_lines_for_period(&baseline.bill, plan, baseline.end, hours);
+            let Some(recurring) = lines_without_one_off_pulls(&baseline.bill, plan, baseline.end, hours) else {
+                return (all, hours);
+            };
+            let total = |lines| category_cost(TOTAL_CATEGORY, lines).unwrap_or(0.0);
+            baseline_pulls_usd = total(&all) - total(&recurring);
+            (recurring, hours)
         });
-        let recurring_lines = (baseline.is_none() && hours < 1.0 && bill.image_mib_through_nat != [0; 2]).then(|| {
-            let mut recurring = bill.clone();
-            recurring.image_mib_through_nat = [0; 2];
-            bill_lines_for_period(&recurring, plan, end, hours)
-        });
+        let recurring_lines =
+            if baseline.is_none() { lines_without_one_off_pulls(bill, plan, end, hours) } else { None };
         RunCost {
             lines: bill_lines_for_period(bill, plan, end, hours),
             hours,
             baseline,
+            baseline_pulls_usd,
             recurring_lines,
             mean_hour: None,
         }
@@ -94,7 +100,14 @@ impl RunCost {
 
     fn from_lines(lines: &[BillLine], plan: &Plan, end: SimTime) -> Self {
         let hours = hours_after_warm_up(plan, end);
-        RunCost { lines: lines.to_vec(), hours, baseline: None, recurring_lines: None, mean_hour: None }
+        RunCost {
+            lines: lines.to_vec(),
+            hours,
+            baseline: None,
+            baseline_pulls_usd: 0.0,
+            recurring_lines: None,
+            mean_hour: None,
+        }
     }
 
     /// Returns the cost metrics: each category's cost during the run, the extra cost due to faults and changes, and
@@ -134,7 +147,9 @@ impl RunCost {
         let (run, baseline) = (category_cost(TOTAL_CATEGORY, &self.lines), self.baseline_hourly_cost(TOTAL_CATEGORY));
         let extra_cost = match self.baseline {
             _ if self.hours <= 0.0 || plan.creation.is_some() => None,
-            Some(_) => run.zip(baseline).map(|(run, hourly)| (run - hourly * self.hours, run)),
+            Some(_) => {
+                run.zip(baseline).map(|(run, hourly)| (run - self.baseline_pulls_usd - hourly * self.hours, run))
+            }
             None => run.map(|run| (0.0, run)),
         };
         let signed_metric = |name, sign: f64| {
@@ -157,6 +172,17 @@ impl RunCost {
         let of_run = self.recurring_lines.as_ref().unwrap_or(&self.lines);
         self.baseline.as_ref().map_or((of_run, self.hours), |(lines, hours)| (lines, *hours))
     }
+}
+
+/// Returns the lines of a period without its image pulls, or `None` if it has none or lasts an hour or more. A node pulls
+/// an image once, so the pulls of a few minutes do not go on for a month.
+fn lines_without_one_off_pulls(bill: &Bill, plan: &Plan, end: SimTime, hours: f64) -> Option<Vec<BillLine>> {
+    if hours >= 1.0 || bill.image_mib_through_nat == [0; 2] {
+        return None;
+    }
+    let mut recurring = bill.clone();
+    recurring.image_mib_through_nat = [0; 2];
+    Some(bill_lines_for_period(&recurring, plan, end, hours))
 }
 
 /// Returns each category's cost during the run and per month. The monthly cost is extrapolated from `lines`.
