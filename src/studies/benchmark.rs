@@ -148,11 +148,14 @@ impl<'s> Benchmark<'s> {
         let mut tasks = Vec::new();
         for model in self.cases.iter().filter_map(|case| case.model.as_ref().ok()) {
             let task = task_in_each_zone(model, study).with_all_metrics();
-            // Pairs are best served by the same runs on every architecture and in every zone, whatever their verdicts.
-            let is_paired = study.runs == StoppingRule::default() && self.suite.number != Suite::third().number;
-            tasks.push(if is_paired { task.first_batch_only() } else { task });
+            tasks.push(if self.is_paired(study) { task.first_batch_only() } else { task });
         }
         tasks
+    }
+
+    /// Returns whether every architecture gets the same first runs in every zone, whatever their verdicts.
+    fn is_paired(&self, study: &RunOptions<'_>) -> bool {
+        study.runs == StoppingRule::default() && self.suite.number != Suite::third().number
     }
 
     /// Runs every scenario on every architecture, and returns the cells of each pair. Appends the warnings of the runs
@@ -184,8 +187,19 @@ impl<'s> Benchmark<'s> {
             }
             ((cells, remedies_for_misses(&trial)), warnings)
         };
-        let (found, all_warnings): (Vec<_>, Vec<_>) =
-            runner.run_tasks(&self.tasks(runner.options), read)?.into_iter().unzip();
+        let tasks = self.tasks(runner.options);
+        let mut results = runner.run_tasks(&tasks, read)?;
+        let (mut imprecise, mut longer_tasks) = (Vec::new(), Vec::new());
+        for (at, (task, ((cells, _), _))) in tasks.iter().zip(&results).enumerate() {
+            if self.is_paired(runner.options) && cells.samples.iter().any(measurement::is_imprecise) {
+                imprecise.push(at);
+                longer_tasks.push(task.clone().with_exact_runs(2 * task.first_batch_size()));
+            }
+        }
+        for (at, result) in imprecise.into_iter().zip(runner.run_tasks(&longer_tasks, read)?) {
+            results[at] = result;
+        }
+        let (found, all_warnings): (Vec<_>, Vec<_>) = results.into_iter().unzip();
         let applicable =
             self.cases.iter().zip(self.architecture_names.iter().cycle()).filter(|(case, _)| case.model.is_ok());
         for ((case, architecture), case_warnings) in applicable.zip(all_warnings) {

@@ -13,6 +13,9 @@ use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, StudyError, Unit};
 use std::sync::Arc;
 
+/// The half-width of the interval of the failed requests above which a case gets twice the replications. It is assumed.
+const FAILED_SHARE_MARGIN_MAX: f64 = 0.05;
+
 /// The total to which a figure adds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Total {
@@ -114,6 +117,12 @@ impl Figure {
         }
         zones
     }
+}
+
+/// Returns whether a share of failed requests is too uncertain to report, as when some runs fail many and others none.
+pub(super) fn is_imprecise(sample: &Sample) -> bool {
+    let Some([low, high]) = sample.mean.interval else { return false };
+    sample.mean.unit == Some(Unit::Share) && (high - sample.value()).max(sample.value() - low) > FAILED_SHARE_MARGIN_MAX
 }
 
 /// Returns nothing if no run has the metric. In a single run without it, nothing happened.

@@ -216,7 +216,7 @@ impl Ranking {
     fn beats(&self, one: usize, other: usize) -> bool {
         let may_be_worse = |row: &FigureRow| match row.compare(one, other) {
             Order::Unknown => row.samples[one].values.len() != row.samples[other].values.len(),
-            Order::Close => row.samples[one].unfinished.len() > row.samples[other].unfinished.len(),
+            Order::Close => is_cut_short_more_often(&row.samples[one], &row.samples[other]),
             order => matches!(order, Order::Worse | Order::MaybeWorse),
         };
         self.replications() >= Sample::PAIRS_MIN
@@ -245,6 +245,13 @@ fn rows_won(rows: &[FigureRow], one: usize, other: usize) -> Vec<usize> {
         }
     }
     won
+}
+
+/// Compares the replications that both samples have.
+fn is_cut_short_more_often(one: &Sample, other: &Sample) -> bool {
+    let pairs = one.values.len().min(other.values.len());
+    let count = |sample: &Sample| sample.unfinished.partition_point(|at| *at < pairs);
+    count(one) > count(other)
 }
 
 fn looks_worse(row: &FigureRow, one: usize, other: usize) -> bool {
@@ -308,6 +315,14 @@ mod tests {
     fn rank(all: &[([u32; 3], VerdictStatus)], runs: usize) -> Ranking {
         let (rows, years, architectures) = parts(all, runs);
         Ranking::new(rows, years, architectures)
+    }
+
+    #[test]
+    fn further_replications_do_not_count_as_being_cut_short_more_often() {
+        let sample =
+            |runs, cut_short| Sample::new(Unit::Seconds, &Vec::from_iter((0..runs).map(|at| (9.0, at < cut_short))));
+        assert!(!is_cut_short_more_often(&sample(36, 36), &sample(18, 18)));
+        assert!(is_cut_short_more_often(&sample(36, 11), &sample(18, 10)));
     }
 
     #[test]

@@ -31,6 +31,17 @@ fn lowest(sample: &Value) -> f64 {
 
 #[test]
 #[ignore = "slow"]
+fn only_a_case_whose_failed_requests_vary_widely_gets_more_replications() {
+    let result = run_study(&TestDir::new(), "benchmark --suite requests auto-mode");
+    let runs = |scenario, figure| samples(&result, scenario, figure)[0]["values"].as_array().expect("runs").len();
+    // Auto Mode packs the pods onto few nodes, so the loss of one fails either many requests or none.
+    assert_eq!(runs("suite-2/node-lost", "failed requests"), 36);
+    assert_eq!(runs("suite-2/node-lost", "time down"), 36);
+    assert_eq!(runs("suite-2/node-upgrade", "failed requests"), 18);
+}
+
+#[test]
+#[ignore = "slow"]
 fn one_node_loses_a_zone_outage_and_a_copy_does_not_differ() {
     let dir = TestDir::new();
     dir.write("twin.toml", &std::fs::read_to_string(architecture("three-zones")).unwrap());
