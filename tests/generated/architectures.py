@@ -6,6 +6,7 @@ A seed draws a cluster with one kind of compute, and tries every name on it.
 
 import json
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -18,6 +19,8 @@ KINDS = ["node-groups", "karpenter", "fargate", "auto-mode"]
 NAMES = [*KINDS, "spot", "two-zones", "three-zones", "single-nat", "public", "public-and-private", "private"]
 PRICE_TOLERANCE = 0.005
 """The data that passes NAT gateways differs a little between scenarios."""
+SIZE_SETTING = re.compile(r"cluster\.node_groups\.[^=]+\.(desired|min|max)=|capacity_buffers=")
+"""The sizing rule chooses these. The other settings of a row are its name, and what its platform needs."""
 
 
 def cluster(seed: int) -> tuple[str, set[str]]:
@@ -84,7 +87,9 @@ def check(program: Path, seed: int) -> list[str]:
             if sets is None:
                 problems += [] if name == "spot" and "fargate" in own else [f"{name}: {alternative['why_not']}"]
                 continue
-            (run, plan), size = commands.run(sets), commands.result("size", sets[:1])["best"]
+            run, plan = commands.run(sets)
+            sizes = [it for it in sets if SIZE_SETTING.match(it)]
+            size = commands.result("size --allow-launches", [it for it in sets if it not in sizes])["best"]
             pairs = {
                 "the workloads": (kept(plan), kept(today)),
                 "the settings in benchmark": (settings[name], sets),
@@ -95,7 +100,7 @@ def check(program: Path, seed: int) -> list[str]:
                 "benchmark": benchmark["rows"][-1]["cells"][columns.index(name)]["value"],
             }
             if size:
-                pairs["the settings of size"], prices["size"] = (size["set"], sets[1:]), size["usd_a_month"]
+                pairs["the settings of size"], prices["size"] = (size["set"], sizes), size["usd_a_month"]
             if name in own:
                 pairs["the cluster that it has already"] = (plan["cluster"], commands.run(sets[1:])[1]["cluster"])
             problems += [f"{name}, {what}: {one}, not {other}" for what, (one, other) in pairs.items() if one != other]

@@ -161,6 +161,9 @@ def without_cause(scenario: Object, cause: Object) -> list[Object]:
     web, nodes = scenario["deployments"][0], edited("node_groups", desired=12, min=12)
     more_replicas = {"replicas": 2 * web["replicas"]} | ({"hpa_min": 2 * web["replicas"]} if "hpa_min" in web else {})
     enlarged = edited("deployments", **more_replicas) | {"cluster": nodes["cluster"]}
+    redundant = [
+        it | {"replicas": 2, "spread_zones": True} if it["name"] == "policy" else it for it in scenario["deployments"]
+    ]
     by_setting = {
         "too-few-replicas": [enlarged],
         "hpa-delay": [enlarged],
@@ -175,7 +178,7 @@ def without_cause(scenario: Object, cause: Object) -> list[Object]:
         "readiness-gate": [edited("load_balancers", readiness_gate=True)],
         "toleration": [edited("deployments", toleration_seconds=30)],
         "no-spare-capacity": [nodes],
-        "admission-webhook": [scenario | {"webhooks": []}],
+        "admission-webhook": [scenario | {"webhooks": []}, scenario | {"deployments": redundant}],
     }
     if cause["cause"] in by_setting:
         return by_setting[cause["cause"]]

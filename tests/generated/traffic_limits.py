@@ -81,10 +81,10 @@ def check(program: Path, seed: int) -> list[str]:
                 command = f"run incidents/{scenario} --set {key}={figure * ratio:.3f} {RUN}"
                 verdict = call(program, directory, command)["verdict"]
                 # A figure that varies may need more runs to be decided.
-                if verdict == "open":
-                    verdict = call(program, directory, command.replace("--replications 3", "--replications 18"))[
-                        "verdict"
-                    ]
+                for runs in (18, 144):
+                    if verdict == "open":
+                        longer = command.replace("--replications 3", f"--replications {runs}")
+                        verdict = call(program, directory, longer)["verdict"]
                 if (verdict == "met") != (ratio < 1):
                     problems.append(f"{verdict} at {ratio} times the {scenario} of {figure:.2f}: {command}")
     return problems
