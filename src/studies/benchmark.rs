@@ -153,9 +153,32 @@ impl<'s> Benchmark<'s> {
         tasks
     }
 
-    /// Returns whether every architecture gets the same first runs in every zone, whatever their verdicts.
+    /// Returns whether every architecture gets the same first runs in every zone, whatever their verdicts. Comparisons
+    /// need those pairs of runs.
     fn is_paired(&self, study: &RunOptions<'_>) -> bool {
         study.runs == StoppingRule::default() && self.suite.number != Suite::third().number
+    }
+
+    /// Runs each case, and again with twice the replications if a figure is imprecise. Returns what `read` makes of it.
+    fn run_and_extend_imprecise_cases<T: Send>(
+        &self,
+        runner: &Runner<'_>,
+        read: impl Fn(&Task, Trial) -> T + Sync,
+        samples_of: fn(&T) -> &[Sample],
+    ) -> Result<Vec<T>, StudyError> {
+        let tasks = self.tasks(runner.options);
+        let mut results = runner.run_tasks(&tasks, &read)?;
+        let (mut imprecise, mut longer_tasks) = (Vec::new(), Vec::new());
+        for (at, task) in tasks.iter().enumerate() {
+            if self.is_paired(runner.options) && samples_of(&results[at]).iter().any(measurement::is_imprecise) {
+                imprecise.push(at);
+                longer_tasks.push(task.clone().with_exact_runs(2 * task.first_batch_size()));
+            }
+        }
+        for (at, result) in imprecise.into_iter().zip(runner.run_tasks(&longer_tasks, &read)?) {
+            results[at] = result;
+        }
+        Ok(results)
     }
 
     /// Runs every scenario on every architecture, and returns the cells of each pair. Appends the warnings of the runs
@@ -187,18 +210,7 @@ impl<'s> Benchmark<'s> {
             }
             ((cells, remedies_for_misses(&trial)), warnings)
         };
-        let tasks = self.tasks(runner.options);
-        let mut results = runner.run_tasks(&tasks, read)?;
-        let (mut imprecise, mut longer_tasks) = (Vec::new(), Vec::new());
-        for (at, (task, ((cells, _), _))) in tasks.iter().zip(&results).enumerate() {
-            if self.is_paired(runner.options) && cells.samples.iter().any(measurement::is_imprecise) {
-                imprecise.push(at);
-                longer_tasks.push(task.clone().with_exact_runs(2 * task.first_batch_size()));
-            }
-        }
-        for (at, result) in imprecise.into_iter().zip(runner.run_tasks(&longer_tasks, read)?) {
-            results[at] = result;
-        }
+        let results = self.run_and_extend_imprecise_cases(runner, read, |((cells, _), _)| &cells.samples)?;
         let (found, all_warnings): (Vec<_>, Vec<_>) = results.into_iter().unzip();
         let applicable =
             self.cases.iter().zip(self.architecture_names.iter().cycle()).filter(|(case, _)| case.model.is_ok());

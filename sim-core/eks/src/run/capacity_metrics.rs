@@ -1,6 +1,6 @@
 //! The metrics of capacity planning: the API load that was served, the time until etcd is full, and what growth costs.
 
-use super::extension::{RunExtension, is_new};
+use super::extension::{RunExtension, is_within_launch_time};
 use crate::engine::Engine;
 use crate::engine::clients::in_cluster::unhindered_rate;
 use crate::engine::clients::state::Clients;
@@ -124,7 +124,7 @@ fn has_just_scaled_up(model: &Model, waits: &WorkloadWaits) -> bool {
     let is_each_known = unschedulable.len() >= waits.pending_at_end as usize || waits.unlisted == 0;
     Spec::of(model).workload(waits.workload).has_hpa()
         && is_each_known
-        && unschedulable.iter().all(|wait| wait.lost_on.is_none() && is_new(wait.from(), wait.until))
+        && unschedulable.iter().all(|wait| wait.lost_on.is_none() && is_within_launch_time(wait.from(), wait.until))
 }
 
 /// Only the leader of a node autoscaler works, so its other replicas may wait for a lost zone.

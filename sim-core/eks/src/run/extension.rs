@@ -12,7 +12,7 @@ use crate::spec::{Spec, StepSpec};
 use sim_kernel::{SimTime, Simulation};
 
 /// How many times the pods are checked in an extension. Once is not enough, because the HPA may remove a started pod.
-const CHECKS: u64 = 36;
+const POD_CHECK_COUNT: u64 = 36;
 
 /// The copy of a run at its end.
 pub(super) struct RunExtension {
@@ -37,7 +37,7 @@ impl RunExtension {
             let workload = pod.deployment.index();
             let is_declared = workload < world.model.deployments.len();
             if is_declared && pod.stays_pending(now) && Spec::of(&world.model).workload(workload).has_hpa() {
-                is_any_new |= is_new(pod.created, now);
+                is_any_new |= is_within_launch_time(pod.created, now);
                 waiting.push(WaitingPod { index, entity: pod.entity(), workload });
             }
         }
@@ -49,8 +49,10 @@ impl RunExtension {
     pub fn workloads_that_get_nodes(mut self, mut workloads: Vec<usize>) -> Vec<usize> {
         self.waiting.retain(|pod| workloads.contains(&pod.workload));
         let end = self.simulation.now();
-        for check in 1..=CHECKS {
-            if self.waiting.is_empty() || self.simulation.run_until(end + LAUNCH_TIME_MAX * check / CHECKS).is_err() {
+        for check in 1..=POD_CHECK_COUNT {
+            if self.waiting.is_empty()
+                || self.simulation.run_until(end + LAUNCH_TIME_MAX * check / POD_CHECK_COUNT).is_err()
+            {
                 break;
             }
             let pods = &self.simulation.model.0.cluster.pods;
@@ -71,8 +73,7 @@ fn can_continue(model: &Model, now: SimTime) -> bool {
     now >= model.end() && !Spec::of(model).steps().filter(|step| step.is_fault()).any(is_lifted)
 }
 
-/// Returns whether a wait that began at `since` is still shorter than a launch may take.
-pub(super) fn is_new(since: SimTime, now: SimTime) -> bool {
+pub(super) fn is_within_launch_time(since: SimTime, now: SimTime) -> bool {
     now.saturating_since(since) < LAUNCH_TIME_MAX
 }
 

@@ -57,27 +57,23 @@ impl RunCost {
     /// Computes the cost of a run that ends at `end`.
     pub fn of(bill: &Bill, baseline: Option<&BaselineBill>, plan: &Plan, end: SimTime) -> Self {
         let hours = hours_after_warm_up(plan, end);
-        let mut baseline_pulls_usd = 0.0;
-        let baseline = baseline.map(|baseline| {
-            let hours = baseline.lasted.as_secs_f64() / SECONDS_PER_HOUR;
-            let all = bill_lines_for_period(&baseline.bill, plan, baseline.end, hours);
-            let Some(recurring) = lines_without_one_off_pulls(&baseline.bill, plan, baseline.end, hours) else {
-                return (all, hours);
-            };
-            let total = |lines| category_cost(TOTAL_CATEGORY, lines).unwrap_or(0.0);
-            baseline_pulls_usd = total(&all) - total(&recurring);
-            (recurring, hours)
-        });
-        let recurring_lines =
-            if baseline.is_none() { lines_without_one_off_pulls(bill, plan, end, hours) } else { None };
-        RunCost {
-            lines: bill_lines_for_period(bill, plan, end, hours),
-            hours,
-            baseline,
-            baseline_pulls_usd,
-            recurring_lines,
-            mean_hour: None,
+        let mut cost = RunCost::from_lines(&bill_lines_for_period(bill, plan, end, hours), plan, end);
+        match baseline {
+            Some(baseline) => cost.set_baseline(baseline, plan),
+            None => cost.recurring_lines = lines_without_one_off_pulls(bill, plan, end, hours),
         }
+        cost
+    }
+
+    fn set_baseline(&mut self, baseline: &BaselineBill, plan: &Plan) {
+        let hours = baseline.lasted.as_secs_f64() / SECONDS_PER_HOUR;
+        let mut lines = bill_lines_for_period(&baseline.bill, plan, baseline.end, hours);
+        if let Some(recurring) = lines_without_one_off_pulls(&baseline.bill, plan, baseline.end, hours) {
+            let total = |lines: &[BillLine]| category_cost(TOTAL_CATEGORY, lines).unwrap_or(0.0);
+            self.baseline_pulls_usd = total(&lines) - total(&recurring);
+            lines = recurring;
+        }
+        self.baseline = Some((lines, hours));
     }
 
     /// Makes the monthly cost that of a whole day. `day` has its lines if the compute capacity changes in it. Call this
