@@ -134,6 +134,8 @@ fn miss_that_the_fault_does_not_cause_says_so() {
     let answer = Answer::of(&format!("{overloaded}faults = [{CRASH}]"), 2);
     answer.assert_says("It hardly matters that the API server");
     answer.assert_says("too few for its load. Do If you run more replicas of web");
+    // The effect of that change comes from fewer runs than the rest of the answer.
+    answer.assert_says("every request succeeds, in 1 paired run.");
 }
 
 #[test]

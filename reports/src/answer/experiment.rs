@@ -139,7 +139,8 @@ impl<'r> PairedRuns<'r> {
         }
         let change = change.as_deref().unwrap_or("change that");
         Some(match trial.effect {
-            Effect::Helps => format!("If you {change}, {}", self.compare(trial)),
+            // A user may act on this figure, and it can come from a single pair.
+            Effect::Helps => format!("If you {change}, {}", self.comparison(trial).with_run_count(trial)),
             Effect::WithinNoise => format!("If you {change}, the difference is within the noise of the runs"),
             Effect::DoesNotHelp | Effect::Harms => format!("It is not enough to {change}"),
         })
@@ -163,13 +164,20 @@ impl<'r> PairedRuns<'r> {
         }
     }
 
-    /// Returns a clause such as `web is down for 3 s instead of 9m`.
+    /// Returns a clause such as `web is down for 3 s instead of 9m`, with the number of pairs if they are untypical.
     fn compare(&self, trial: &CauseTrial) -> String {
+        let comparison = self.comparison(trial);
+        if comparison.is_untypical { comparison.with_run_count(trial) } else { comparison.clause }
+    }
+
+    fn comparison(&self, trial: &CauseTrial) -> PairedComparison {
+        let typical = |clause| PairedComparison { clause, is_untypical: false };
         let (without, [over, still_over]) =
             (trial.without, trial.is_unfinished.map(|it| if it { "more than " } else { "" }));
         let (result, unit, overall) = match (&self.experiment.service, self.report.judged_estimate(self.metric)) {
             (Some(service), _) if without < 0.5 => {
-                return format!("{service} {}", if without > 0.0 { "loses less than 1 s" } else { "is not harmed" });
+                let harm = if without > 0.0 { "loses less than 1 s" } else { "is not harmed" };
+                return typical(format!("{service} {harm}"));
             }
             (Some(service), _) => {
                 let figures = self.report.blast_radius.users.iter().find(|it| it.name == *service);
@@ -191,21 +199,30 @@ impl<'r> PairedRuns<'r> {
                     ..estimate.clone()
                 };
                 if clause::has_best_possible_value(&changed) || trial.with == NOT_SERVED_S {
-                    return clause::clause_with_mean(&changed);
+                    return typical(clause::clause_with_mean(&changed));
                 }
                 (clause::clause_with_mean(&changed) + ",", estimate.unit, estimate.mean)
             }
-            (None, None) => return format!("{:.0} % of the harm is left", 100.0 * trial.harm_left),
+            (None, None) => return typical(format!("{:.0} % of the harm is left", 100.0 * trial.harm_left)),
         };
         let is_typical =
             |mean: &f64| (mean - trial.with).abs() <= TYPICAL_DIFFERENCE_MAX * (without - trial.with).abs();
         let rounded = |value: f64| if unit == Unit::Seconds && value >= 10.0 { value.round() } else { value };
-        match overall.filter(is_typical) {
-            Some(mean) => format!("{result} instead of {over}{}", show(unit, rounded(mean))),
-            None => {
-                let runs = count_with_noun(trial.pairs.into(), "paired run");
-                format!("{result} instead of {over}{}, in {runs}", show(unit, rounded(trial.with)))
-            }
-        }
+        let overall = overall.filter(is_typical);
+        let before = show(unit, rounded(overall.unwrap_or(trial.with)));
+        PairedComparison { clause: format!("{result} instead of {over}{before}"), is_untypical: overall.is_none() }
+    }
+}
+
+/// The harm without a suspect, beside the harm with it.
+struct PairedComparison {
+    clause: String,
+    /// Whether the harm with the suspect is that of the pairs, because it differs from that of all runs.
+    is_untypical: bool,
+}
+
+impl PairedComparison {
+    fn with_run_count(&self, trial: &CauseTrial) -> String {
+        format!("{}, in {}", self.clause, count_with_noun(trial.pairs.into(), "paired run"))
     }
 }
