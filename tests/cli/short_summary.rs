@@ -4,6 +4,7 @@ mod asked_for;
 mod contents;
 mod questions;
 mod rules;
+mod unjudged_outage;
 
 use crate::support::{TestDir, program};
 

@@ -50,9 +50,20 @@ fn describe_time_lost(report: &Report) -> Option<String> {
 
 /// Returns whether a service goes down, and no objective is on its downtime.
 pub(super) fn has_outage(report: &Report) -> bool {
-    report.blast_radius.down.iter().filter(|it| !it.is_brief()).any(|service| {
-        let own = format!("{}.downtime", service.name.rsplit('/').next().unwrap_or_default());
-        let mut quantities = report.plan.objectives.iter().filter_map(|it| it.measure.split_once('.'));
-        !quantities.any(|(of, it)| ["service", "workload"].contains(&of) && ["downtime", &own].contains(&it))
-    })
+    let mut down = report.blast_radius.down.iter().filter(|it| !it.is_brief());
+    down.any(|service| !has_downtime_objective(report, &service.name))
+}
+
+/// Returns whether an objective of the base scenario is on the downtime of `service`, which is `namespace/name`.
+pub(crate) fn has_downtime_objective(report: &Report, service: &str) -> bool {
+    let short_name = service.rsplit('/').next().unwrap_or_default();
+    let quantities = ["downtime".to_owned(), format!("{service}.downtime"), format!("{short_name}.downtime")];
+    for objective in report.plan.objectives.iter().filter(|it| it.variant.is_none()) {
+        if let Some(("service" | "workload", quantity)) = objective.measure.split_once('.')
+            && quantities.iter().any(|it| it == quantity)
+        {
+            return true;
+        }
+    }
+    false
 }

@@ -100,6 +100,9 @@ pub(super) fn compose<'r>(report: &'r Report, verdict: &Verdict, focus: &Focus<'
     if focus.unmet_objective().is_none() && report.spec().is_own_scenario() {
         sentences.extend(headline::unjudged_harms(report));
     }
+    if services::passes_without_downtime_limit(report) {
+        sentences.push("the usual limits on downtime do not apply to this run".to_owned());
+    }
     match sentences.first_mut() {
         Some(first) => *first = with_conditions(report, focus, first),
         None => sentences.push("the run has no metric with a value".to_owned()),

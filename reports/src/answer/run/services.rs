@@ -1,11 +1,13 @@
 //! What the answer of a run says about its services, apart from the table.
 
 use crate::answer::headline::clause::format_mean;
+use crate::answer::headline::has_downtime_objective;
 use crate::answer::headline::limits::{describe_unmet_limits, until_repair};
 use crate::answer::requests::{NOTABLE_HARM_S, format_harm_time, has_row, has_users, services_of};
 use crate::diagnosis::blast_radius::{BlastRadius, ServiceFigures, ServiceResult, format_outage_duration};
 use crate::diagnosis::verdict::verdict;
 use crate::diagnosis::{Judgement, Report};
+use crate::results::VerdictStatus;
 use crate::results::numbers::format_chance;
 use crate::results::short_answer::{format_grouped_names, format_names};
 use crate::results::summary::{count_with_noun, find_estimate};
@@ -19,6 +21,9 @@ const FEW_REQUESTS_MAX_S: f64 = 1.5;
 /// The chance below which a service may exceed its limit without a miss.
 pub(super) const RARE_CHANCE: f64 = 0.1;
 const ERROR_BURST: &str = "traffic.error_burst";
+/// The metrics that say how long the public services are down.
+const PUBLIC_OUTAGE_METRICS: [&str; 4] =
+    ["service.public_downtime", "service.public_time_lost", "traffic.time_down", "traffic.time_lost"];
 
 /// Returns the sentences on who is hurt and for how long. `unmet` is the objective that decides, unless it is met.
 pub(super) fn describe_harm(report: &Report, unmet: Option<&Judgement>) -> Vec<String> {
@@ -51,8 +56,7 @@ pub(super) fn describe_harm(report: &Report, unmet: Option<&Judgement>) -> Vec<S
     all.retain(|it| !(rare.contains(&&it.name) || is_guessed(it)));
     let has_all = all.len() == count;
     all.compact_sort_by(|a, b| b.time_down_s.total_cmp(&a.time_down_s));
-    let is_down = |it: &&ServiceFigures| it.time_down_s >= BlastRadius::BRIEF_S || it.is_down_at_end;
-    let (public, others): (Vec<_>, Vec<_>) = all.iter().filter(is_down).partition(|it| has_users(it));
+    let (public, others): (Vec<_>, Vec<_>) = all.iter().filter(|it| is_down(it)).partition(|it| has_users(it));
     let of_users = describe_outages(&public).or_else(|| describe_requests(report, &all, unmet, has_all));
     let mut sentences = Vec::from_iter(of_users.into_iter().chain(describe_outages(&others)));
     let never = Vec::from_iter(radius.down.iter().filter(|it| it.never_served).map(|it| it.name.as_str()));
@@ -80,6 +84,28 @@ pub(super) fn describe_harm(report: &Report, unmet: Option<&Judgement>) -> Vec<S
         *first = format!("if a zone fails, {first}");
     }
     sentences
+}
+
+/// Returns whether the verdict is MET although a service goes down, and no target is about that service's downtime.
+pub(super) fn passes_without_downtime_limit(report: &Report) -> bool {
+    if report.blast_radius.limits.is_some() {
+        return false;
+    }
+    let judges_public_services =
+        report.plan.objectives.iter().any(|objective| {
+            objective.variant.is_none() && PUBLIC_OUTAGE_METRICS.contains(&objective.measure.as_str())
+        });
+    let is_judged = |service: &ServiceFigures| {
+        service.is_public && judges_public_services || has_downtime_objective(report, &service.name)
+    };
+    let services = services_of(&report.blast_radius);
+    let has_unjudged_outage = services.iter().any(|it| !it.is_dependency && is_down(it) && !is_judged(it));
+    has_unjudged_outage && report.outcome() == Some(VerdictStatus::Met)
+}
+
+/// Returns whether an outage is long enough for the headline.
+fn is_down(service: &ServiceFigures) -> bool {
+    service.time_down_s >= BlastRadius::BRIEF_S || service.is_down_at_end
 }
 
 fn loses_one_zone(report: &Report) -> bool {

@@ -51,8 +51,10 @@ pub(super) fn add_remarks(answer: &mut ShortAnswer, report: &Report, comparison:
             answer.remarks.iter_mut().filter(|it| it.topic == Topic::Left).for_each(|it| it.place = Place::Details);
         }
     } else if answer.verdict == Some(VerdictStatus::Met) && !explained.is_empty() {
-        let text =
-            format!("Nothing is needed {}. Avoid the rows that are missed", report.variant_phrase(&report.plan.base));
+        let mut text = "Avoid the rows that are missed".to_owned();
+        if !super::services::passes_without_downtime_limit(report) {
+            text = format!("Nothing is needed {}. {text}", report.variant_phrase(&report.plan.base));
+        }
         answer.add(Topic::Fix, Place::Answer, text);
     }
 }
