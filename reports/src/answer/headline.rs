@@ -15,7 +15,7 @@ mod zones;
 pub(crate) use effects::{client_of_outage_metric, effect_estimates};
 pub use fix::set_flags;
 pub(crate) use fix::untested_fix;
-pub(crate) use uncovered::{has_downtime_objective, unjudged_harms};
+pub(crate) use uncovered::{has_objective, unjudged_harms};
 
 use crate::answer::{Answer, Entry};
 use crate::diagnosis::verdict::{self, verdict};

@@ -5,6 +5,7 @@ mod lead;
 mod paths;
 pub(crate) mod remedies;
 mod services;
+mod unjudged_outages;
 mod variants;
 mod zone_failure;
 

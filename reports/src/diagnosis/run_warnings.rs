@@ -130,6 +130,11 @@ impl RunWarning {
         .contains(&self.kind.as_str())
     }
 
+    /// Returns whether it says that an objective on downtime is met only because it counts serving pods.
+    pub(crate) fn is_met_only_by_pods(&self) -> bool {
+        self.kind == PODS_ONLY_KIND
+    }
+
     /// Sets `configuration` to `name`, which is the name of a variant or of a configuration that a study simulated.
     #[must_use]
     pub fn in_configuration(self, name: &str) -> RunWarning {

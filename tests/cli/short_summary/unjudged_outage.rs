@@ -39,6 +39,8 @@ fn met_without_an_outage_or_within_a_limit_asks_for_nothing() {
         "--set service_limits.public=9m",
         "--objective service.web.downtime<=9m",
         "--objective service.public_downtime<=9m",
+        "--objective service.web.time_lost<=9m",
+        "--objective workload.web.downtime<=9m",
     ] {
         let met = screen(SCENARIO, options);
         assert!(met.starts_with("MET") && !met.contains(NOTICE), "{options}: {met}");
@@ -60,4 +62,14 @@ objectives = { "pods.without_capacity" = "<= 0" }
 "#;
     let met = screen(scenario, "");
     assert!(met.starts_with("MET default/web is down") && met.contains(NOTICE), "{met}");
+
+    // These metrics omit the outages of dependencies.
+    for metric in ["workload.web.downtime", "workload.downtime"] {
+        let met = screen(scenario, &format!("--objective {metric}<=1m"));
+        assert!(met.starts_with("MET") && met.contains(NOTICE), "{met}");
+        assert!(part(&met, "Judged").contains("is met only because it counts serving pods"), "{met}");
+        let lenient = screen(scenario, &format!("--objective {metric}<=9m"));
+        assert_eq!(part(&lenient, "Do"), "Nothing.", "{lenient}");
+    }
+    assert!(screen(scenario, "--objective service.web.downtime<=1m").starts_with("MISSED"));
 }

@@ -51,19 +51,18 @@ fn describe_time_lost(report: &Report) -> Option<String> {
 /// Returns whether a service goes down, and no objective is on its downtime.
 pub(super) fn has_outage(report: &Report) -> bool {
     let mut down = report.blast_radius.down.iter().filter(|it| !it.is_brief());
-    down.any(|service| !has_downtime_objective(report, &service.name))
+    let is_judged = |name| ["service", "workload"].iter().any(|family| has_objective(report, family, name, "downtime"));
+    down.any(|service| !is_judged(&service.name))
 }
 
-/// Returns whether an objective of the base scenario is on the downtime of `service`, which is `namespace/name`.
-pub(crate) fn has_downtime_objective(report: &Report, service: &str) -> bool {
+/// Returns whether the base scenario has an objective on `family.quantity`, or on that metric of `service` alone.
+/// `service` is `namespace/name`.
+pub(crate) fn has_objective(report: &Report, family: &str, service: &str, quantity: &str) -> bool {
     let short_name = service.rsplit('/').next().unwrap_or_default();
-    let quantities = ["downtime".to_owned(), format!("{service}.downtime"), format!("{short_name}.downtime")];
-    for objective in report.plan.objectives.iter().filter(|it| it.variant.is_none()) {
-        if let Some(("service" | "workload", quantity)) = objective.measure.split_once('.')
-            && quantities.iter().any(|it| it == quantity)
-        {
-            return true;
-        }
-    }
-    false
+    let metrics = [
+        format!("{family}.{quantity}"),
+        format!("{family}.{service}.{quantity}"),
+        format!("{family}.{short_name}.{quantity}"),
+    ];
+    report.plan.objectives.iter().any(|it| it.variant.is_none() && metrics.contains(&it.measure))
 }

@@ -2,7 +2,7 @@
 //!
 //! It states no target. What explains a miss comes first.
 
-use super::{paths, services};
+use super::{paths, services, unjudged_outages};
 use crate::answer::headline::focus::{Focus, Subject, is_client_outage_metric};
 use crate::answer::headline::{self, clause, conclusion};
 use crate::answer::requests::NOTABLE_HARM_S;
@@ -100,7 +100,7 @@ pub(super) fn compose<'r>(report: &'r Report, verdict: &Verdict, focus: &Focus<'
     if focus.unmet_objective().is_none() && report.spec().is_own_scenario() {
         sentences.extend(headline::unjudged_harms(report));
     }
-    if services::passes_without_downtime_limit(report) {
+    if unjudged_outages::passes_without_downtime_limit(report) {
         sentences.push("the usual limits on downtime do not apply to this run".to_owned());
     }
     match sentences.first_mut() {

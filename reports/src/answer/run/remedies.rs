@@ -12,7 +12,8 @@ use sim_eks::record::SERVICES_OVER_LIMIT;
 /// The caveat on a fix whose trial shows no clear benefit.
 pub const UNPROVEN_FIX: &str = "A quick trial had too few runs to prove the benefit";
 /// The step after a MET that rests on targets about other things than the outages.
-const JUDGE_OUTAGES: &str = "To judge the downtime too, add --set service_limits=true. If a service is over its limit, ekssim then looks for a fix";
+const JUDGE_OUTAGES: &str = "To judge the downtime too, add --set service_limits=true. \
+    If a service is over its limit, ekssim then looks for a fix";
 
 /// Adds the fix and the questions, unless the search has prepared them.
 pub(super) fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
@@ -35,7 +36,7 @@ pub(super) fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdi
     if answer.verdict == Some(VerdictStatus::Open) && report.blast_radius.users.iter().any(|it| it.doubt.is_some()) {
         answer.actions.iter_mut().take(1).for_each(|action| action.place = Place::Answer);
     }
-    if super::services::passes_without_downtime_limit(report) {
+    if super::unjudged_outages::passes_without_downtime_limit(report) {
         answer.add(Topic::Fix, Place::Answer, JUDGE_OUTAGES);
     }
     let fixed = Vec::from_iter(answer.actions.iter().filter(|it| it.place == Place::Answer).map(|it| it.problem));

@@ -1,13 +1,11 @@
 //! What the answer of a run says about its services, apart from the table.
 
 use crate::answer::headline::clause::format_mean;
-use crate::answer::headline::has_downtime_objective;
 use crate::answer::headline::limits::{describe_unmet_limits, until_repair};
 use crate::answer::requests::{NOTABLE_HARM_S, format_harm_time, has_row, has_users, services_of};
 use crate::diagnosis::blast_radius::{BlastRadius, ServiceFigures, ServiceResult, format_outage_duration};
 use crate::diagnosis::verdict::verdict;
 use crate::diagnosis::{Judgement, Report};
-use crate::results::VerdictStatus;
 use crate::results::numbers::format_chance;
 use crate::results::short_answer::{format_grouped_names, format_names};
 use crate::results::summary::{count_with_noun, find_estimate};
@@ -21,9 +19,6 @@ const FEW_REQUESTS_MAX_S: f64 = 1.5;
 /// The chance below which a service may exceed its limit without a miss.
 pub(super) const RARE_CHANCE: f64 = 0.1;
 const ERROR_BURST: &str = "traffic.error_burst";
-/// The metrics that say how long the public services are down.
-const PUBLIC_OUTAGE_METRICS: [&str; 4] =
-    ["service.public_downtime", "service.public_time_lost", "traffic.time_down", "traffic.time_lost"];
 
 /// Returns the sentences on who is hurt and for how long. `unmet` is the objective that decides, unless it is met.
 pub(super) fn describe_harm(report: &Report, unmet: Option<&Judgement>) -> Vec<String> {
@@ -86,25 +81,8 @@ pub(super) fn describe_harm(report: &Report, unmet: Option<&Judgement>) -> Vec<S
     sentences
 }
 
-/// Returns whether the verdict is MET although a service goes down, and no target is about that service's downtime.
-pub(super) fn passes_without_downtime_limit(report: &Report) -> bool {
-    if report.blast_radius.limits.is_some() {
-        return false;
-    }
-    let judges_public_services =
-        report.plan.objectives.iter().any(|objective| {
-            objective.variant.is_none() && PUBLIC_OUTAGE_METRICS.contains(&objective.measure.as_str())
-        });
-    let is_judged = |service: &ServiceFigures| {
-        service.is_public && judges_public_services || has_downtime_objective(report, &service.name)
-    };
-    let services = services_of(&report.blast_radius);
-    let has_unjudged_outage = services.iter().any(|it| !it.is_dependency && is_down(it) && !is_judged(it));
-    has_unjudged_outage && report.outcome() == Some(VerdictStatus::Met)
-}
-
 /// Returns whether an outage is long enough for the headline.
-fn is_down(service: &ServiceFigures) -> bool {
+pub(super) fn is_down(service: &ServiceFigures) -> bool {
     service.time_down_s >= BlastRadius::BRIEF_S || service.is_down_at_end
 }
 

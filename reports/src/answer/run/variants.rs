@@ -52,7 +52,7 @@ pub(super) fn add_remarks(answer: &mut ShortAnswer, report: &Report, comparison:
         }
     } else if answer.verdict == Some(VerdictStatus::Met) && !explained.is_empty() {
         let mut text = "Avoid the rows that are missed".to_owned();
-        if !super::services::passes_without_downtime_limit(report) {
+        if !super::unjudged_outages::passes_without_downtime_limit(report) {
             text = format!("Nothing is needed {}. {text}", report.variant_phrase(&report.plan.base));
         }
         answer.add(Topic::Fix, Place::Answer, text);
