@@ -96,6 +96,12 @@ pub(super) fn compose<'r>(report: &'r Report, verdict: &Verdict, focus: &Focus<'
         }
     };
     let mut sentences = Vec::from_iter(figures.into_iter().map(|(text, _)| text));
+    add_qualifications(&mut sentences, report, focus);
+    Lead { sentences, displaced_effect, has_operation, effect_metric }
+}
+
+/// Adds what the verdict does not judge, and to which input and variant the headline applies.
+fn add_qualifications(sentences: &mut Vec<String>, report: &Report, focus: &Focus<'_>) {
     // The objectives of a user's own scenario need not be about what suffers.
     if focus.unmet_objective().is_none() && report.spec().is_own_scenario() {
         sentences.extend(headline::unjudged_harms(report));
@@ -110,7 +116,6 @@ pub(super) fn compose<'r>(report: &'r Report, verdict: &Verdict, focus: &Focus<'
     if !report.variants.is_empty() && focus.unmet_objective().is_none_or(|it| it.objective.variant.is_none()) {
         sentences.push(format!("this is the first row below, {}", report.variant_phrase(&report.plan.base)));
     }
-    Lead { sentences, displaced_effect, has_operation, effect_metric }
 }
 
 /// Says to which part of the input the headline applies.
