@@ -346,8 +346,8 @@ fn events_a_year(dir: &TestDir, settings: &str, name: &str) -> f64 {
 }
 
 #[test]
-#[ignore = "slow"]
-fn loss_from_expiry_agrees_with_a_long_run() {
+#[ignore = "a long sweep"]
+fn long_sweep_loss_from_expiry_agrees_with_a_long_run() {
     let dir = TestDir::new();
     dir.write("pool.toml", NODE_POOL);
     let expiry = incident_of_year(&dir, "--replications 6", "node-expiry");

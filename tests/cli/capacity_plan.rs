@@ -2,6 +2,7 @@
 //! from the arithmetic beside it.
 
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 
 const QUICK: &str = "--replications 2 --sensitivity off";
@@ -80,7 +81,8 @@ fn built_in_incident_starts_at_the_peak_and_own_scenario_keeps_its_timeline() {
 fn single_replica_at_night_decides_and_gets_its_fix() {
     let night = "rate = '2/s', shape = 'daily', peak = '60/s'";
     let dir = design("desired = 6", "replicas = 3, hpa_min = 1, hpa_max = 30, hpa_target = '50%'", night, "");
-    for scenario in ["zone-outage", "node-failure"] {
+    // `zone-outage` tries every zone, so few replications suffice. `node-failure` needs more to hit the replica's node.
+    for scenario in ["zone-outage --replications 6", "node-failure"] {
         let (screen, _) = answer(&dir, &format!("run {scenario} design.toml --sensitivity off"));
         assert!(screen.starts_with("MISSED") && screen.contains("quiet hour"), "{screen}");
     }
@@ -300,9 +302,9 @@ fn pods_that_can_run_on_demand_keep_that_capacity() {
 #[test]
 #[ignore = "slow"]
 fn month_follows_the_curve_and_a_commitment_is_paid_at_night() {
-    for compute in
-        ["autoscaler.kind = 'cluster-autoscaler'", "architecture = ['karpenter']", "architecture = ['fargate']"]
-    {
+    let kinds =
+        ["autoscaler.kind = 'cluster-autoscaler'", "architecture = ['karpenter']", "architecture = ['fargate']"];
+    for compute in kinds.into_iter().take(sweep_length(1, usize::MAX)) {
         let dir =
             design("min = 2, desired = 2, max = 20", HPA, "rate = '10/s', shape = 'daily', peak = '90/s'", compute);
         let month = |options: &str| metric(&dir, &format!("steady-state design.toml {options}"), "cost.month.total");

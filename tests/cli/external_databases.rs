@@ -1,6 +1,7 @@
 //! Tests how databases and caches outside the cluster are imported, and how reports describe them.
 
 use crate::support::{TestDir, capture_output, data};
+use crate::sweeps::sweep_length;
 use serde_json::{Value, json};
 
 const RDS_DOMAIN: &str = "c9akciq32xyz.eu-west-1.rds.amazonaws.com";
@@ -192,15 +193,15 @@ fn failover_in_an_unknown_zone_is_not_averaged_away() {
     // The failover takes about 90 s, or 2.7 % of the run. In one given zone, it happens in a third of the runs.
     let cases = [
         ("dependency.db.downtime<=1m", 99),
+        ("traffic.latency.p99<=800ms", 99),
+        ("dependency.db.downtime<=3m", 0),
+        ("traffic.latency.p50<=800ms", 0),
         ("traffic.availability>=98%", 99),
         ("traffic.error_burst<=70s", 99),
-        ("traffic.latency.p99<=800ms", 99),
         ("traffic.latency.p99<=800ms in 40% of runs", 99),
-        ("traffic.latency.p50<=800ms", 0),
-        ("dependency.db.downtime<=3m", 0),
         ("traffic.availability>=95%", 0),
     ];
-    for (objective, expected) in cases {
+    for (objective, expected) in cases.into_iter().take(sweep_length(4, usize::MAX)) {
         let mut command = dir.ekssim("run zone-outage design.toml --sensitivity off --brief");
         command.args(["--objective", objective]);
         let (code, out, err) = capture_output(command);
@@ -213,7 +214,7 @@ fn failover_in_an_unknown_zone_is_not_averaged_away() {
 #[ignore = "slow"]
 fn size_excuses_a_failover_unless_a_limit_is_stated() {
     let dir = design_with_database();
-    let size = "size design.toml --set dependencies.db.zone=a --nodes 6 --brief";
+    let size = "size design.toml --set dependencies.db.zone=a --nodes 6 --replications 2 --brief";
     let (code, out, err) = dir.run(size);
     assert!(code == 0 && out.starts_with("MET"), "{out}{err}");
     let (code, out, err) = dir.run(&format!("{size} --set service_limits.public=30s"));

@@ -5,6 +5,7 @@
 //! rewrites the `text` code blocks in those pages.
 
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -53,7 +54,8 @@ fn assert_page_is_up_to_date(page: &str, written: &str, expected: &str) {
     if std::env::var_os("EKSSIM_UPDATE_MANUAL").is_some() {
         fs::write(project_root().join(page), expected).expect("a writable page");
     } else {
-        assert_eq!(written, expected, "{page} is out of date; run this test with EKSSIM_UPDATE_MANUAL=1");
+        let update = "EKSSIM_UPDATE_MANUAL=1 cargo test --workspace --test cli -- --include-ignored manual::";
+        assert_eq!(written, expected, "{page} is out of date; run {update}");
     }
 }
 
@@ -86,9 +88,10 @@ fn shorten_like(shown: &str, output: &str) -> String {
     paragraphs.join("\n\n") + ELLIPSIS
 }
 
-/// Asserts that each `text` block of `page` that follows an `sh` block shows what `run` returns for that script. A `toml`
-/// block that starts with `# NAME.toml` is saved under that name in `dir`. Returns the complete outputs.
-fn check_screens(page: &str, dir: &TestDir, mut run: impl FnMut(&str) -> String) -> Vec<String> {
+/// Asserts that the first `count` screens of `page` show what `run` returns for their script. A screen is a `text` block
+/// that follows an `sh` block. A `toml` block that starts with `# NAME.toml` is saved under that name in `dir`. Returns the
+/// complete outputs.
+fn check_screens(page: &str, dir: &TestDir, count: usize, mut run: impl FnMut(&str) -> String) -> Vec<String> {
     let written = fs::read_to_string(project_root().join(page)).expect("the page exists");
     let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
     let mut outputs = Vec::new();
@@ -97,7 +100,7 @@ fn check_screens(page: &str, dir: &TestDir, mut run: impl FnMut(&str) -> String)
         let (language, body) = block.split_once('\n').expect("a fenced block");
         match (language, script.take()) {
             ("sh", _) => script = Some(body),
-            ("text", Some(commands)) => {
+            ("text", Some(commands)) if outputs.len() < count => {
                 let output = run(commands);
                 parts[index] = format!("text\n{}", shorten_like(body, &output));
                 outputs.push(output);
@@ -121,7 +124,7 @@ fn check_screens(page: &str, dir: &TestDir, mut run: impl FnMut(&str) -> String)
 fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
     let (dir, design_dir) = (TestDir::new(), TestDir::new());
     copy_folder(&project_root().join(example), dir.path());
-    let outputs = check_screens(page, &dir, |script| {
+    let outputs = check_screens(page, &dir, usize::MAX, |script| {
         run_script(if script.contains("design.toml") { &design_dir } else { &dir }, script)
     });
     (dir, outputs)
@@ -140,16 +143,18 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
 #[ignore = "slow"]
 fn tutorial_and_readme_show_real_output() {
     let dir = TestDir::new();
-    // The README repeats two studies of the tutorial, which take long.
+    // Both pages end with the same `size` and `compare`, which take minutes. They run once, and only with `--include-ignored`.
     let mut known = BTreeMap::new();
     let mut run = |script: &str| known.entry(script.to_owned()).or_insert_with(|| run_script(&dir, script)).clone();
-    let outputs = check_screens("docs/tutorial.md", &dir, &mut run);
+    let count = sweep_length(5, usize::MAX);
+    let outputs = check_screens("docs/tutorial.md", &dir, count, &mut run);
     let verdicts = Vec::from_iter(outputs.iter().filter_map(|output| output.split_whitespace().next()));
-    assert_eq!(verdicts, ["MET", "MET", "MISSED", "MISSED", "MET", "MET", "MET"]);
+    let expected = ["MET", "MET", "MISSED", "MISSED", "MET", "MET", "MET"];
+    assert_eq!(verdicts, expected[..count.min(expected.len())]);
 
     copy_folder(&project_root().join(THREE_TIER), &dir.path().join(THREE_TIER));
     assert_eq!(dir.read("design.toml"), dir.read(&format!("{THREE_TIER}/design.toml")));
-    let outputs = check_screens("README.md", &dir, &mut run);
+    let outputs = check_screens("README.md", &dir, sweep_length(1, usize::MAX), &mut run);
     assert!(outputs.iter().all(|output| output.starts_with("MET")), "{outputs:?}");
 }
 

@@ -2,6 +2,7 @@
 //! answer states only what the record shows.
 
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 
 const QUICK: &str = "--replications 2 --sensitivity off";
@@ -153,7 +154,7 @@ fn comparison_names_coredns_and_the_default_that_rejects_a_row() {
 #[ignore = "slow"]
 fn assumed_api_client_decides_no_verdict_of_a_design() {
     let dir = design();
-    for seed in 1..=12 {
+    for seed in 1..=sweep_length(3, 12) {
         let answer = Answer::of_command(&dir, &format!("run zone-outage design.toml {QUICK} --seed {seed}"));
         assert_eq!(answer.result["verdict"], "met", "seed {seed}: {}", answer.text);
         let objectives = answer.record["plan"]["objectives"].as_array().unwrap();

@@ -6,6 +6,7 @@ mod warnings;
 
 use crate::studies::{ZONE_LOSS_SCENARIO, parse_json, zone_loss_dir};
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 
 /// Runs a study command, such as `sweep` or `size`, and returns its `result.json` after validating it against the
@@ -92,7 +93,7 @@ fn mutated_result_json_is_rejected_or_rendered_without_a_panic() {
         let value = original_json.pointer(&pointer).expect("the JSON pointer is valid");
         pointers.extend(value.as_object().into_iter().flatten().map(|(key, _)| format!("{pointer}/{key}")));
         pointers.extend((0..value.as_array().map_or(0, Vec::len).min(2)).map(|at| format!("{pointer}/{at}")));
-        for other in ["null", "[]", "\"\"", "0", "-1e308", "1e14"] {
+        for other in ["null", "[]", "-1e308", "\"\"", "0", "1e14"].into_iter().take(sweep_length(3, usize::MAX)) {
             let mut changed = original_json.clone();
             *changed.pointer_mut(&pointer).expect("the JSON pointer is valid") = parse_json(other);
             let Ok(result) = reports::StudyResult::from_json(&changed.to_string()) else { continue };

@@ -80,8 +80,8 @@ fn benchmark_agrees_with_availability_and_with_its_own_rows() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn nodes_that_follow_a_daily_curve_fail_as_often_in_benchmark_as_in_availability() {
+#[ignore = "a long sweep"]
+fn long_sweep_nodes_that_follow_a_daily_curve_fail_as_often_in_benchmark_as_in_availability() {
     let workloads = "[[deployments]]\nname = 'web'\nreplicas = 3\nhpa_min = 3\nhpa_max = 20\nhpa_target = '10%'\n\
         cpu = '1'\nmemory = '2Gi'\nservice_time = '500ms'\ncpu_per_request = '500ms'\n\
         [[load_balancers]]\nname = 'web'\ntype = 'alb'\n\
