@@ -1,4 +1,4 @@
-//! Benchmarks of the model's hot paths: `cargo bench --bench hot_paths`. Each is a short run that spends most of its
+//! Benchmarks of the model's hot paths: `cargo bench --workspace --bench hot_paths`. Each is a short run that spends most of its
 //! time in one hot path.
 //!
 //! Each benchmark runs twice to show the speedup: once with the simulator's optimizations, and once with `exact=true`,

@@ -4,7 +4,7 @@
 //! - bursts of simultaneous events
 //! - the full event loop, which also hashes every event into a digest
 //!
-//! Run with `cargo bench --bench kernel`.
+//! Run with `cargo bench --workspace --bench kernel`.
 #![allow(missing_docs, reason = "criterion's macro makes a public function")]
 #![allow(clippy::disallowed_methods, reason = "no result of a simulation depends on a benchmark's draws")]
 

@@ -1,4 +1,4 @@
-//! Benchmarks of whole simulation runs: `cargo bench --bench model`.
+//! Benchmarks of whole simulation runs: `cargo bench --workspace --bench model`.
 //!
 //! The main benchmark is one hour of 1,000 nodes (`busy-hour.toml`). The others are:
 //!
@@ -20,7 +20,7 @@
 //! number of writes. Such a run consists almost entirely of lease renewals.
 #![allow(clippy::disallowed_methods)] // benchmarks must read the clock
 
-use scenarios::Request;
+use scenarios::{Extras, Request, TraceRequest};
 use sim_eks::plan::{WorkloadCall, WorkloadClient};
 use sim_eks::{PerformanceCounters, Plan, Record, Run};
 use sim_kernel::{Calendar, RunKey, SimDuration, StreamId};
@@ -79,11 +79,13 @@ fn bench_pod_trace() {
     }
     let file = std::env::temp_dir().join(format!("ekssim-pods-{}.csv", std::process::id()));
     std::fs::write(&file, trace).expect("the temporary directory is writable");
-    let scenario = &format!("{}/benches/pod-trace.toml", env!("CARGO_MANIFEST_DIR"));
+    let scenario = &format!("{}/pod-trace.toml", env!("CARGO_MANIFEST_DIR"));
     let request = Request { scenario, cluster: None, sets: &[], still: false };
     let (seconds, record) = measure_seconds(|| {
-        let plan = scenarios::load_with_pods(&request, Some(&file)).unwrap_or_else(|errors| panic!("{errors}"));
-        run_to_end(&Arc::new(plan)).finish()
+        let extras =
+            Extras { pods: TraceRequest { file: Some(&file), ..TraceRequest::default() }, ..Extras::default() };
+        let model = scenarios::load_model(&request, extras).unwrap_or_else(|errors| panic!("{errors}"));
+        run_to_end(&Arc::new(model.plan)).finish()
     });
     std::fs::remove_file(&file).expect("the trace file exists");
     let started = count_successful_requests(&record, |_, verb| verb == "report pod status");
@@ -229,9 +231,9 @@ fn busy_hour_plan(sets: &[String]) -> Arc<Plan> {
 }
 
 fn load_plan(name: &str, sets: &[String]) -> Arc<Plan> {
-    let file = &format!("{}/benches/{name}", env!("CARGO_MANIFEST_DIR"));
+    let file = &format!("{}/{name}", env!("CARGO_MANIFEST_DIR"));
     let request = Request { scenario: file, cluster: None::<&Path>, sets, still: false };
-    Arc::new(scenarios::load(&request).unwrap_or_else(|errors| panic!("{errors}")))
+    Arc::new(scenarios::load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}")).plan)
 }
 
 fn time_fastest_run(plan: &Arc<Plan>, times: u32) -> (f64, Record, PerformanceCounters) {

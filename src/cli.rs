@@ -1,5 +1,4 @@
-//! The command line: the top floor, which reads arguments, prints, and writes files. It belongs to the binary, so it
-//! can use only what the library exports.
+//! The command line: the top floor, which reads arguments, prints, and writes files.
 //!
 //! | file | contents |
 //! | --- | --- |
@@ -11,24 +10,47 @@
 //! | `shell` | the quoting of the command lines that reports print |
 //! | `exit`, `signals`, `panics` | how a command ends: its exit code, an interruption or a bug |
 //!
-//! Entry point: [`dispatch`].
+//! Entry point: [`run_command`].
 
-pub mod arguments;
+mod arguments;
 mod commands;
-pub mod exit;
+mod exit;
 mod output;
-pub mod panics;
+mod panics;
 mod progress_bar;
 mod run_log;
 mod shell;
-pub mod signals;
-pub mod terminal;
+mod signals;
+mod terminal;
 
-use arguments::Command;
+use arguments::{Arguments, Command};
 use exit::{Completion, Failure};
+use std::process::ExitCode;
+
+/// Runs the `ekssim` command with the arguments of this process, and returns its exit code. It prints, handles signals
+/// and may end the process, so other programs use [`Simulation`](crate::Simulation) instead.
+pub fn run_command() -> ExitCode {
+    let mut arguments = Arguments::parse_or_exit();
+    terminal::set_color_mode(arguments.color);
+    let checked = arguments.command.validate_output_options().and_then(|()| arguments.command.resolve_paths());
+    let outcome = checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command)));
+    match signals::unhandled_interruption().map_or(outcome, Err) {
+        Ok(completion) => completion.exit_code(),
+        Err(failure) => {
+            terminal::print_error(&failure);
+            if let Failure::Internal(_) = failure {
+                let details = panics::bug_report_details(arguments.command.seed());
+                terminal::print_stderr(&terminal::strip_control_characters(&format!(
+                    "Please report this bug, and include the error above and these details:\n{details}"
+                )));
+            }
+            failure.exit_code()
+        }
+    }
+}
 
 /// Runs a subcommand.
-pub fn dispatch(command: &Command) -> Result<Completion, Failure> {
+fn dispatch(command: &Command) -> Result<Completion, Failure> {
     #[cfg(unix)]
     signals::guard_rendering().map_err(signals::handler_failure)?;
     match command {

@@ -13,38 +13,35 @@
 //! ```
 //!
 //! For more control, [`study_model`] takes run options ([`RunOptions`]) with a progress callback and cancellation.
-//! [`studies`] compares many configurations, as `ekssim size`, `sweep` and `advise` do. [`Shard`] and [`Store`] split
-//! the runs across machines. The same input, seed and version always give the same result, on any number of threads.
+//! [`studies`] has the results of an audit and of `headroom`, annual availability and calibration.
+//! The same input, seed and version always give the same result, on any number of threads.
 //!
 #![doc = include_str!("../docs/guides/library.md")]
 
-// The floors, from the top. Each uses only those below it. `cli`, above them all, belongs to `main.rs`.
+// The floors, from the top. Each uses only those below it.
 //
+//   cli          the command line
 //   simulation   the builder for programs
 //   what_if      the models that `compare`, `sweep`, `size` and `benchmark` run
 //   studies      the questions that need many models
 //   runs         the replications of a model, until there is a verdict
-mod compat;
+mod cli;
 mod runs;
 mod simulation;
 pub mod studies;
-#[doc(hidden)]
-pub mod what_if;
+#[cfg(test)]
+#[path = "../tests/studies/mod.rs"]
+mod tests;
+mod what_if;
 
-pub use compat::study;
+pub use cli::run_command;
 pub use reports::diagnosis::Cause;
-pub use reports::{Report, RunResults, VerdictStatus};
-pub use runs::{Header, PlannedRuns, RunOptions, Shard, StoppingRule, Store, StoreError};
-#[doc(hidden)]
-pub use runs::{Previews, study_model_observed};
-pub use runs::{study_model, study_model_with_preview, study_model_without_replays};
+pub use reports::{Report, RunResults, StudyResult, Style, VerdictStatus};
+pub use runs::{RunOptions, StoppingRule, Store, study_model};
+pub use scenarios::InputErrors;
+pub use sim_eks::Model;
+pub use sim_study::{Estimate, Findings, StudyError};
 pub use simulation::{Simulation, SimulationError};
-
-// Aliases that keep the type names of earlier releases working.
-#[doc(hidden)]
-pub use {
-    reports::RunResults as Document, runs::PlannedRuns as Work, runs::RunOptions as Study, runs::StoppingRule as Runs,
-};
 
 /// The program name, version and source fingerprint, as recorded in results and shards: `ekssim 0.2.0+5f0c2b7e91ad`.
 pub const PROGRAM: &str = concat!("ekssim ", env!("CARGO_PKG_VERSION"), "+", env!("EKSSIM_FINGERPRINT"));

@@ -26,10 +26,8 @@ pub(crate) mod trial;
 
 pub use options::RunOptions;
 pub(crate) use run_loop::study_alternatives;
-pub use run_loop::{
-    Previews, study_model, study_model_observed, study_model_with_preview, study_model_without_replays,
-};
+pub use run_loop::{Previews, study_model, study_model_observed};
 pub(crate) use runner::Runner;
 pub use shard::{PlannedRuns, Shard};
 pub use stopping_rule::StoppingRule;
-pub use store::{Header, Store, StoreError};
+pub use store::{Header, Store};

@@ -1,14 +1,17 @@
-//! Studies that compare several plans, such as the search for the cheapest cluster size or a parameter sweep. Each
-//! returns a study result ([`StudyResult`]), which can be rendered in every output format.
+//! The results of an audit and of `headroom`, and the studies of annual availability and calibration.
+//! [`Simulation`](crate::Simulation) runs the other studies.
 //!
-//! A study reads its models from a [`Source`], implements [`StudyDefinition`], and runs all its models on one thread
-//! pool. A run collects only the metrics that its objectives need, unless the study asks for all metrics.
-//!
-//! A study writes only its overall result, and no report for each plan. A thousand reports would take gigabytes, and
-//! `ekssim run --set` can reproduce any one of them.
-//!
-//! Each plan is simulated from the start. The plans cannot share one simulated warm-up, because nearly all of them
-//! differ in the cluster's initial state.
+//! A study reads its models from a [`Source`], runs them on one thread pool, and returns a [`StudyResult`], which can be
+//! rendered in every output format.
+
+// Each study implements `StudyDefinition`. A run collects only the metrics that its objectives need, unless the study
+// asks for all metrics.
+//
+// A study writes only its overall result, and no report for each plan. A thousand reports would take gigabytes, and
+// `ekssim run --set` can reproduce any one of them.
+//
+// Each plan is simulated from the start. The plans cannot share one simulated warm-up, because nearly all of them
+// differ in the cluster's initial state.
 
 mod advice;
 mod audit;
@@ -17,68 +20,54 @@ mod benchmark;
 mod calibrate;
 mod diff;
 mod headroom;
-mod shared;
+pub(crate) mod shared;
 mod size;
 mod sweep;
 
-pub use crate::compat::{advice, follow_up, incidents, remedies};
-pub use advice::{Advice, Advisor, advice_of, follow_up_report, runs_of_advice};
-pub use audit::{Audit, AuditReport, AuditWeakness};
-pub use availability::{Availability, INCIDENTS, Incident, ROUTINE_CHANGES, incidents_with_objects, year_with_objects};
-pub use benchmark::Benchmark;
+pub(crate) use advice::{Advice, Advisor, follow_up_report};
+pub(crate) use audit::Audit;
+pub use audit::{AuditReport, AuditWeakness};
+pub use availability::{Availability, INCIDENTS, Incident, ROUTINE_CHANGES, incidents_of_year};
+pub(crate) use benchmark::{Benchmark, ControlPlaneBenchmark};
 pub use calibrate::Calibration;
-#[doc(hidden)]
-pub use calibrate::drill::DrillComparison;
-#[doc(hidden)]
-pub use diff::EnvironmentDiffs;
-pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
-pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
+pub(crate) use calibrate::drill::DrillComparison;
+pub(crate) use diff::{CostLimit, Diff, DiffScenarios, EnvironmentDiffs, Limits};
+pub(crate) use headroom::Headroom;
+pub use headroom::{GrowthFix, GrowthLimit, HeadroomReport};
 pub use reports::StudyResult;
+pub use scenarios::Extras;
+pub use shared::Source;
 pub(crate) use shared::completeness::Completeness;
-pub(crate) use shared::fixes::remedies_for_application;
-pub use shared::fixes::{Assessment, Recommendation, WeaknessPatch};
+pub(crate) use shared::fixes::{Recommendation, WeaknessPatch, remedies_for_application};
+pub(crate) use shared::limits::{quota_warnings, thin_margins};
 pub(crate) use shared::missing_requests::why_requests_cannot_size;
-#[doc(hidden)]
-pub use shared::observer::{Observer, Observer as AuditObserver, Phase, Phase as AuditPhase};
-pub use shared::remedies::{Remedy, remedies_for};
-pub(crate) use shared::remedies::{assumed_requests, careful_settings};
+pub(crate) use shared::observer::{Observer, Phase};
+pub(crate) use shared::remedies::{Remedy, assumed_requests, careful_settings};
 pub(crate) use shared::without_launches::LossWithoutLaunches;
-pub use shared::{AssumptionCheck, Baseline, Combination, Depth, FitCheck, Growth, GrowthError, Source};
-pub(crate) use size::ChosenSize;
-pub use size::{Candidate, Size, Sizing, SizingError, SizingOptions};
-pub use sweep::Sweep;
-#[doc(hidden)]
-pub use {
-    benchmark::ControlPlaneBenchmark,
-    shared::limits::{quota_warnings, thin_margins},
-    size::DecidingWeakness,
-};
+pub(crate) use shared::{AssumptionCheck, Baseline, Combination, Depth, FitCheck, Growth};
+#[cfg(test)]
+pub(crate) use shared::{fixes::Assessment, remedies::remedies_for};
+pub use sim_study::years::Rate;
+pub(crate) use size::{ChosenSize, DecidingWeakness, Sizing, SizingError, SizingOptions};
+pub(crate) use sweep::Sweep;
 
-use crate::{PlannedRuns, RunOptions};
+use crate::RunOptions;
+use crate::runs::PlannedRuns;
 use sim_study::StudyError;
 
-// Aliases that keep the names of earlier releases working.
-#[doc(hidden)]
-pub use {self::StudyDefinition as Inquiry, reports::StudyResult as Answer};
-
 /// A study of several plans, defined by the runs that it needs and by how it computes its result.
-pub trait StudyDefinition {
+pub(crate) trait StudyDefinition {
     /// Returns the runs that are known in advance. Only these runs can be split across shards. A study may need further
     /// runs that depend on earlier results, and [`StudyDefinition::answer`] executes those.
     fn work(&self, study: &RunOptions<'_>) -> PlannedRuns;
 
     /// Computes the study's result. It executes each required run that is not yet in the cache
-    /// [`RunOptions::finished`]. The contents of the cache do not affect the result.
+    /// [`RunOptions::finished`]. The contents of the cache do not affect the result. `observer` is told of phases and
+    /// early answers.
     ///
     /// # Errors
-    /// Fails in the same cases as [`crate::study`].
-    fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError>;
-
-    /// Like [`StudyDefinition::answer`], for a caller that shows phases and early answers. Not part of the API.
-    #[doc(hidden)]
-    fn answer_observed(&self, study: &RunOptions<'_>, _observer: Observer<'_>) -> Result<StudyResult, StudyError> {
-        self.answer(study)
-    }
+    /// Fails in the same cases as [`crate::study_model`].
+    fn answer(&self, study: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError>;
 }
 
 /// Returns whether an instance type is in the burstable T family: `t3.large`, but not `trn1.2xlarge`.

@@ -8,7 +8,7 @@ mod comparison;
 mod fleet;
 mod sizes;
 
-pub use alternative::{Alternative, Alternatives, size_variants};
+pub use alternative::{Alternatives, size_variants};
 pub use axes::{Axis, combinations, sweep};
 pub use benchmark::BenchmarkAlternatives;
 pub use comparison::Comparison;

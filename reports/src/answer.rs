@@ -8,8 +8,8 @@
 //! The engine records data, and `reports::diagnosis` turns it into typed causes. Text is produced last, and decisions
 //! do not depend on it, except where a stored file has nothing else.
 
-pub(crate) mod accident;
-pub(crate) mod alternatives;
+pub mod accident;
+pub mod alternatives;
 mod blast_radius;
 pub(crate) mod client_locations;
 pub(crate) mod comparison;
@@ -20,14 +20,14 @@ mod diagnosis_json;
 mod entry;
 pub(crate) mod experiment;
 mod from_report;
-pub(crate) mod headline;
-pub(crate) mod judged;
-pub(crate) mod leading_outage;
-pub(crate) mod question;
-pub(crate) mod requests;
-pub(crate) mod run;
+pub mod headline;
+pub mod judged;
+pub mod leading_outage;
+pub mod question;
+pub mod requests;
+pub mod run;
 mod sensitivity;
-pub(crate) mod study;
+pub mod study;
 pub(crate) mod targets;
 pub(crate) mod traffic;
 pub(crate) mod warnings;

@@ -13,16 +13,16 @@
 
 pub(crate) mod cluster_creation;
 mod csv;
-pub(crate) mod drill_timeline;
-pub(crate) mod figures;
-pub(crate) mod html;
+pub mod drill_timeline;
+pub mod figures;
+pub mod html;
 mod junit;
 mod markdown;
 pub(crate) mod network_paths;
 mod pull_request_comment;
 mod sarif;
 pub(crate) mod table;
-pub(crate) mod terminal;
-pub(crate) mod write;
+pub mod terminal;
+pub mod write;
 
 pub mod chart;

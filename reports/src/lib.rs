@@ -6,34 +6,14 @@
 //! format-independent result of a run or of a study of several plans. This crate never runs a model, reads a clock or
 //! prints.
 
-mod answer;
-mod compat;
+pub mod answer;
 pub mod diagnosis;
-mod formats;
-#[doc(hidden)]
-pub mod internal;
-mod results;
-
-/// The blast radius: the services that go down or lose replicas, over all replications and all evaluated zones.
-pub mod blast_radius {
-    pub use crate::diagnosis::blast_radius::*;
-}
-
-/// Compares measurements from the real cluster with a simulation of the healthy cluster at the same load.
-pub mod fit {
-    pub use crate::diagnosis::fit::*;
-}
-
-/// Sensitivity analysis: tests whether a verdict holds when each assumed value is set to the ends of its plausible
-/// range.
-pub mod sensitivity {
-    pub use crate::diagnosis::sensitivity::*;
-}
+pub mod formats;
+pub mod results;
 
 pub use answer::alternatives::{by_interest, columns, diagnosed_row, frontiers, month, pairs, price, summary_cells};
 pub use answer::comparison::NotComparable;
 pub use answer::headline::set_flags;
-pub use compat::{choices, compared, headline, html, row, terminal, why, write_all};
 pub use diagnosis::report::Report;
 pub use diagnosis::run_warnings::RunWarning;
 pub use diagnosis::verdict::{Judgement, Verdict, judge_all, verdict};
@@ -41,18 +21,11 @@ pub use formats::chart;
 pub use formats::cluster_creation::{CreationRun, creation_json, creation_text};
 pub use formats::network_paths::{PathsAt, network_line, paths_json, paths_table};
 pub use formats::terminal::{Style, comparison, warning_lines, where_the_files_are};
-pub use formats::write::{WriteError, WriteOptions, check_place, write_answer};
-pub use results::numbers::{show as show_value, show_estimate, significant};
+pub use formats::write::{WriteError, WriteOptions, check_place};
+pub use results::numbers::{show as show_value, significant};
 pub use results::study_result::{RESULT_SCHEMA, ResultError};
 pub use results::text::harmless;
 pub use results::{
     Cell, Column, Detail, Difference, Figure, Fix, FollowUp, Question, ReadError, Row, RunResults, Sentence,
     StudyResult, TrialSummary, VariantFindings, VerdictStatus, View,
-};
-
-// Aliases that keep programs compiling if they use the type names of earlier releases.
-#[doc(hidden)]
-pub use self::{
-    CreationRun as Created, RunResults as Document, StudyResult as Answer, TrialSummary as Tried,
-    VerdictStatus as Judged, WriteOptions as Writing,
 };

@@ -1,17 +1,17 @@
 //! The lowest floor: what is stored in `record.json` and `result.json`, and how its values are written as text.
 
-pub(crate) mod audit;
-pub(crate) mod benchmark;
+pub mod audit;
+pub mod benchmark;
 pub(crate) mod comparison;
 pub(crate) mod diagram;
-pub(crate) mod numbers;
+pub mod numbers;
 pub(crate) mod question;
-pub(crate) mod replay_outage;
+pub mod replay_outage;
 pub(crate) mod run_results;
-pub(crate) mod sentence_format;
-pub(crate) mod short_answer;
-pub(crate) mod study_result;
-pub(crate) mod summary;
+pub mod sentence_format;
+pub mod short_answer;
+pub mod study_result;
+pub mod summary;
 pub(crate) mod text;
 pub(crate) mod text_table;
 

@@ -1,7 +1,7 @@
 //! Prints OTLP JSON Lines with a given number of spans, to measure the import of large traces.
 //!
 //! ```sh
-//! cargo run --release -p scenarios --example traces -- 1000000 > traces.jsonl
+//! cargo run --release -p scenarios-tests --example traces -- 1000000 > traces.jsonl
 //! ```
 //!
 //! In each trace, a front end calls three of 50 services, and each called service queries a database.

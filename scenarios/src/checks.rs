@@ -19,7 +19,7 @@ pub use findings::{Finding, findings};
 
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
@@ -44,7 +44,7 @@ pub(crate) fn run(model: &mut Model, positions: &SourcePositions<'_>, depth: Lin
         std::mem::take(&mut model.diagnostics).into_iter().partition(|note| note.kind == DiagnosticKind::NoWorkloads);
     let mut notes = no_workload;
     notes.extend(workloads::unmatched_override_warnings(model, positions));
-    notes.extend(closed_flows::diagnostics(&sim_eks::internal::closed_flows(model), positions));
+    notes.extend(closed_flows::diagnostics(&sim_eks::preflight::closed_flows(model), positions));
     notes.extend(network::warnings(model, positions));
     notes.extend(network::assumed_autoshift(model));
     if scheduling::has_or_can_provision_nodes(model) {

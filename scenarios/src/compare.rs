@@ -43,7 +43,7 @@ use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
 pub use scenario_trees::image_repository;
 use sides::ComparisonInputs;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};
 pub use transitions::{Transition, TransitionVariant};
 
@@ -92,7 +92,6 @@ pub struct UnsimulatedChange {
     /// quotes no values from the input.
     pub reason: String,
     /// Whether the change deletes or replaces the subject.
-    #[doc(hidden)]
     pub is_removal: bool,
     /// Whether the subject is deleted, and nothing in the input uses it.
     pub is_unused: bool,
@@ -105,13 +104,7 @@ impl Comparison {
     ///
     /// # Errors
     /// Returns all input errors, or an error if `plan` is not a Terraform plan.
-    pub fn of_plan(plan: &Path, shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
-        Comparison::of_plan_with(plan, &shared.into())
-    }
-
-    /// Like [`Comparison::of_plan`], with all options for reading files.
-    #[doc(hidden)]
-    pub fn of_plan_with(plan: &Path, shared: &InputFiles<'_>) -> Result<Comparison, InputErrors> {
+    pub fn of_plan(plan: &Path, shared: &InputFiles<'_>) -> Result<Comparison, InputErrors> {
         let (paths, renderer) = ([plan.to_owned()], Renderer::new(shared.folders.no_render));
         environments::check_stdin(&[&paths, shared.names.paths])?;
         let common = Repository::read(Arguments { others: &paths, ..shared.arguments() }, &renderer)?;
@@ -129,13 +122,7 @@ impl Comparison {
     ///
     /// # Errors
     /// Returns all input errors, or an error if the change touches several environments.
-    pub fn of_inputs(before: &[PathBuf], after: &[PathBuf], shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
-        Comparison::of_inputs_with(before, after, &shared.into())
-    }
-
-    /// Like [`Comparison::of_inputs`], with all options for reading files.
-    #[doc(hidden)]
-    pub fn of_inputs_with(
+    pub fn of_inputs(
         before: &[PathBuf],
         after: &[PathBuf],
         shared: &InputFiles<'_>,
@@ -272,28 +259,24 @@ impl Comparison {
     }
 
     /// Returns the objects that are still needed after the change, but are gone or no longer work.
-    #[doc(hidden)]
     pub fn broken_references(&self) -> &[BrokenReference] {
         &self.broken_references
     }
 
     /// Returns the Services that stay although the change removes their workloads.
-    #[doc(hidden)]
     pub fn emptied_services(&self) -> &[String] {
         &self.emptied_services
     }
 
     /// Describes the edits that an autoscaler undoes.
-    #[doc(hidden)]
     pub fn undone_edits(&self) -> &[String] {
         &self.undone_edits
     }
 
     /// Accepts the broken references and removals with these subjects. They are then listed only by
     /// [`Comparison::accepted`].
-    #[doc(hidden)]
     pub fn accept(&mut self, subjects: &[String]) {
-        // An address without its root module is the name that earlier releases printed.
+        // An address can leave out its root module.
         let names = |name: &String, subject: &String| {
             name == subject || !subject.contains(' ') && name == without_root(subject)
         };
@@ -310,46 +293,39 @@ impl Comparison {
     }
 
     /// Returns whether the change breaks a reference to an object such as `shop/web`, even if the user accepts that.
-    #[doc(hidden)]
     pub fn breaks_reference_to(&self, object: &str) -> bool {
         let mut subjects = self.broken_references.iter().map(|it| &it.subject).chain(&self.accepted);
         subjects.any(|subject| subject.split(' ').nth(1) == Some(object) || subject.replace(' ', "/") == object)
     }
 
     /// Describes the broken references and removals that the user accepts.
-    #[doc(hidden)]
     pub fn accepted(&self) -> &[String] {
         &self.accepted
     }
 
     /// Returns the names passed to `accept` that match no broken reference or removal, such as the names of
     /// regressions. [`Comparison::accepted`] does not describe these names.
-    #[doc(hidden)]
     pub fn other_accepted_names(&self) -> &[String] {
         &self.other_accepted_names
     }
 
     /// Returns the Deployments and StatefulSets that the change edits, adds or removes, as `namespace/name`.
-    #[doc(hidden)]
     pub fn edited_workloads(&self) -> Vec<String> {
         self.edits().filter_map(edited_workload).collect::<SortedSet<String>>().into_iter().collect()
     }
 
     /// Returns the changes that edit the Deployment or StatefulSet `namespace/name`.
-    #[doc(hidden)]
     pub fn changes_of_workload(&self, name: &str) -> Vec<&Change> {
         let edits_it = |change: &&Change| change.edits.iter().filter_map(edited_workload).any(|edited| edited == name);
         self.changes.iter().filter(edits_it).collect()
     }
 
     /// Returns whether the change edits nothing but the settings of existing Deployments and StatefulSets.
-    #[doc(hidden)]
     pub fn edits_only_workloads(&self) -> bool {
         self.edits().all(|edit| matches!(edit.path_segments()[..], ["deployments", _, _, ..]))
     }
 
     /// Returns whether the change affects a database, a cache or another dependency.
-    #[doc(hidden)]
     pub fn changes_dependencies(&self) -> bool {
         self.edits().any(|edit| edit.path[0].text() == "dependencies")
     }

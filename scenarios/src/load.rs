@@ -25,9 +25,9 @@ use crate::text::problem::{InputError, InputErrors};
 use crate::text::source;
 pub use check::{check_at_rest, check_scenario, load_design};
 pub(crate) use check::{validate_at_rest, validate_objects};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Note;
-use sim_eks::{Model, Parameters, Plan};
+use sim_eks::{Model, Parameters};
 use std::path::{Path, PathBuf};
 
 /// The inputs to load: a scenario, and the command-line options that override the scenario.
@@ -46,30 +46,6 @@ pub struct Request<'a> {
 /// The maximum size of a scenario file, in MiB. A typical file has a few kB.
 const SCENARIO_FILE_SIZE_MAX_MIB: u64 = 4;
 
-/// Reads and validates the inputs of a request, and resolves them into a plan.
-///
-/// # Errors
-/// Returns all input errors, each with its file, line and field, sorted by line.
-pub fn load(request: &Request<'_>) -> Result<Plan, InputErrors> {
-    load_with_pods(request, None)
-}
-
-/// Like [`load`], but replays the pod trace in the file `pods` (`--pods`) instead of the scenario's pod trace.
-///
-/// # Errors
-/// Same as [`load`], plus errors in the trace.
-pub fn load_with_pods(request: &Request<'_>, pods: Option<&Path>) -> Result<Plan, InputErrors> {
-    load_with_trace(request, &TraceRequest { file: pods, ..TraceRequest::default() })
-}
-
-/// Like [`load`], but replays a time window of a pod trace.
-///
-/// # Errors
-/// Same as [`load`], plus errors in the trace.
-pub fn load_with_trace(request: &Request<'_>, pods: &TraceRequest<'_>) -> Result<Plan, InputErrors> {
-    load_with(request, Extras { pods: *pods, ..Extras::default() })
-}
-
 /// Optional inputs in addition to a [`Request`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Extras<'a> {
@@ -81,18 +57,10 @@ pub struct Extras<'a> {
     pub imported: Option<&'a Imported>,
 }
 
-/// Like [`load`], with the optional inputs in `extras`.
+/// Reads and validates all inputs, and resolves them into a model.
 ///
 /// # Errors
-/// Same as [`load`], plus errors in `extras`.
-pub fn load_with(request: &Request<'_>, extras: Extras<'_>) -> Result<Plan, InputErrors> {
-    load_model(request, extras).map(Model::into_plan)
-}
-
-/// Reads and validates all inputs, and resolves them into a plan with its Kubernetes objects.
-///
-/// # Errors
-/// Same as [`load_with`].
+/// Returns all input errors, each with its file, line and field, sorted by line.
 pub fn load_model(request: &Request<'_>, extras: Extras<'_>) -> Result<Model, InputErrors> {
     load_named_scenario(request, extras, LintDepth::Quick)
 }
@@ -141,61 +109,19 @@ fn attribute_errors_to_cluster(errors: InputErrors, source: &ScenarioSource, clu
 /// The scenario that `ekssim create` runs. The scenario simulates only the creation of the cluster.
 const CREATION_SCENARIO: &str = include_str!("../create.toml");
 
-/// Loads the plan that simulates `eksctl create cluster` for an eksctl file.
+/// Loads the model that simulates `eksctl create cluster` for the cluster and workloads of `request` and `extras`.
 ///
 /// # Errors
-/// Returns all errors in the file and in `sets`.
-pub fn load_creation(cluster: &Path, sets: &[String], still: bool) -> Result<Plan, InputErrors> {
-    load_creation_with(cluster, sets, still, None)
-}
-
-/// Like [`load_creation`], but substitutes the file's placeholders from `variables`.
-///
-/// # Errors
-/// Same as [`load_creation`].
-pub fn load_creation_with(
-    cluster: &Path,
-    sets: &[String],
-    still: bool,
-    variables: Option<Variables>,
-) -> Result<Plan, InputErrors> {
-    let extras = Extras { variables, ..Extras::default() };
-    load_creation_of(&Request { scenario: "create", cluster: Some(cluster), sets, still }, extras)
-}
-
-/// Like [`load_creation`], but takes the cluster and workloads from `request` (`--cluster`) and `extras` (`-f`).
-///
-/// # Errors
-/// Same as [`load_creation`].
-pub fn load_creation_of(request: &Request<'_>, extras: Extras<'_>) -> Result<Plan, InputErrors> {
-    load_creation_model(request, extras).map(Model::into_plan)
-}
-
-/// Like [`load_creation_of`], but returns the whole model: the plan and the Kubernetes objects.
-///
-/// # Errors
-/// Same as [`load_creation`].
-pub fn load_creation_model(request: &Request<'_>, extras: Extras<'_>) -> Result<Model, InputErrors> {
+/// Same as [`load_model`].
+pub fn load_creation(request: &Request<'_>, extras: Extras<'_>) -> Result<Model, InputErrors> {
     load_source(&ScenarioSource::internal("create", CREATION_SCENARIO), request, extras, LintDepth::Quick)
 }
 
-/// Loads a plan that runs the imported cluster and workloads for an hour without faults or changes.
+/// Loads a model that runs the imported cluster and workloads for an hour without faults or changes.
 ///
 /// # Errors
 /// Returns all errors in the imported files and in `sets`.
-pub fn load_at_rest(imported: &Imported, sets: &[String], variables: Option<Variables>) -> Result<Plan, InputErrors> {
-    load_model_at_rest(imported, sets, variables).map(Model::into_plan)
-}
-
-/// Like [`load_at_rest`], but returns the whole model: the plan and the Kubernetes objects.
-///
-/// # Errors
-/// Same as [`load_at_rest`].
-pub fn load_model_at_rest(
-    imported: &Imported,
-    sets: &[String],
-    variables: Option<Variables>,
-) -> Result<Model, InputErrors> {
+pub fn load_at_rest(imported: &Imported, sets: &[String], variables: Option<Variables>) -> Result<Model, InputErrors> {
     let request = Request { scenario: "at-rest", cluster: None, sets, still: false };
     let extras = Extras { variables, imported: Some(imported), ..Extras::default() };
     load_source(&ScenarioSource::internal(request.scenario, check::IDLE_SCENARIO), &request, extras, LintDepth::Quick)

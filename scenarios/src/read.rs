@@ -29,18 +29,17 @@
 
 pub(crate) mod cluster;
 pub(crate) mod definitions;
-#[doc(hidden)]
 pub mod drill;
 pub mod eksctl;
 pub(crate) mod fields;
 pub(crate) mod files;
-pub(crate) mod fis;
+pub mod fis;
 pub(crate) mod missing_workloads;
 pub(crate) mod mutating_policies;
 pub mod price_file;
 pub(crate) mod references;
 pub(crate) mod releases;
-pub(crate) mod repository;
+pub mod repository;
 pub(crate) mod status;
 pub(crate) mod telemetry;
 pub(crate) mod terraform;

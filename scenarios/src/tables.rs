@@ -1,6 +1,6 @@
 //! Scenario tables, which every reader writes: their format, how they merge, and the diagnostics beside them.
 
-pub(crate) mod account;
+pub mod account;
 pub(crate) mod diagnostics;
 pub(crate) mod fields;
 pub(crate) mod format;

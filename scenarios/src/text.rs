@@ -2,8 +2,8 @@
 
 pub mod environment;
 pub mod problem;
-pub(crate) mod quantity;
+pub mod quantity;
 pub mod source;
-pub(crate) mod typed_quantity;
-pub(crate) mod word_search;
+pub mod typed_quantity;
+pub mod word_search;
 pub(crate) mod yaml;

@@ -2,7 +2,7 @@
 
 pub(crate) mod explain;
 pub mod patch;
-pub(crate) mod redact;
+pub mod redact;
 pub(crate) mod reference;
 pub(crate) mod schema;
 pub(crate) mod show;

@@ -38,7 +38,7 @@ use std::path::PathBuf;
 /// get latency and availability, the cost, the cause and the fix. It runs offline and needs no AWS account. The same input and seed give the same result on every
 /// machine.
 #[derive(Debug, Parser)]
-#[command(name = "ekssim", version = ekssim::PROGRAM.trim_start_matches("ekssim "), styles = help::STYLES)]
+#[command(name = "ekssim", bin_name = "ekssim", version = crate::PROGRAM.trim_start_matches("ekssim "), styles = help::STYLES)]
 #[command(after_help = help::EXAMPLES, max_term_width = 100)]
 pub struct Arguments {
     /// The subcommand.
@@ -193,7 +193,6 @@ pub enum ReferencePage {
     /// Every parameter of the model, with its default and its source
     Parameters,
     /// Every metric that a run reports
-    #[value(alias = "measures")]
     Metrics,
     /// Every kind of weakness, with its usual fix
     Weaknesses,
@@ -460,7 +459,7 @@ pub struct Create {
     pub sets: Vec<String>,
 
     /// Use the median of every distribution and disable jitter, so that you can check times by hand
-    #[arg(long = "no-jitter", visible_alias = "still")]
+    #[arg(long = "no-jitter")]
     pub no_jitter: bool,
 
     /// Simulate every request step by step, without the fast paths for steady state. This takes longer

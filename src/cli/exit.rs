@@ -58,11 +58,11 @@ impl From<InputErrors> for Failure {
     }
 }
 
-impl From<ekssim::SimulationError> for Failure {
-    fn from(error: ekssim::SimulationError) -> Self {
+impl From<crate::SimulationError> for Failure {
+    fn from(error: crate::SimulationError) -> Self {
         match error {
-            ekssim::SimulationError::Input(errors) => Failure::Input(errors),
-            ekssim::SimulationError::Study(error) => Failure::from(&error),
+            crate::SimulationError::Input(errors) => Failure::Input(errors),
+            crate::SimulationError::Study(error) => Failure::from(&error),
             other => Failure::Usage(other.to_string()),
         }
     }

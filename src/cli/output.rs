@@ -71,7 +71,9 @@ pub fn print_report(
     files: Option<(&PathBuf, &Vec<PathBuf>)>,
 ) -> Result<Completion, Failure> {
     let mut text = match output_options.format {
-        _ if output_options.is_brief() => format_brief(&report.view(), files.map(|(out, _)| out.as_path())),
+        _ if output_options.is_brief() => {
+            format_brief(&report.view(), files.map(|(out, _)| out.as_path()), output_options)
+        }
         Format::Json => report.to_json(),
         Format::Text => report.to_text(summary_style()),
         other => format_result(&report.answer(), other)?,
@@ -122,12 +124,13 @@ pub fn print_and_write_stored(
     signals: &Signals,
 ) -> Result<Completion, Failure> {
     terminal::print(&match output_options.is_brief() {
-        true => format_brief(&view_in_directory(study_result, out), out.filter(|_| !quiet)),
+        true => format_brief(&view_in_directory(study_result, out), out.filter(|_| !quiet), output_options),
         false => format_result(study_result, output_options.format)?,
     })?;
     if let Some(out) = out {
         signals.disable_forced_exit();
-        let files = study_result.write_with_result(json, out, WriteOptions { log: None, stop: Some(&signals.stop) });
+        let options = WriteOptions { log: None, stop: Some(&signals.stop), skips_page: output_options.no_page };
+        let files = study_result.write_with_result(json, out, options);
         let files = files.map_err(|error| signals.interruption().unwrap_or_else(|| failure_from_write_error(error)))?;
         if !quiet && !output_options.is_brief() {
             terminal::print_stderr(reports::where_the_files_are(out, &files).trim_end());
@@ -176,18 +179,19 @@ pub fn view_in_directory(result: &StudyResult, out: Option<&Path>) -> View {
 pub fn end_log(common: &CommonArgs, out: &Path, view: impl FnOnce() -> View) {
     let is_detailed = common.printing.format == Format::Text && !common.printing.is_brief();
     if is_detailed && !common.quiet && !terminal::stdout_is_terminal() {
-        terminal::print_stderr(&format!("\n{}", format_brief(&view(), Some(out)).trim_end()));
+        terminal::print_stderr(&format!("\n{}", format_brief(&view(), Some(out), common.printing).trim_end()));
     }
 }
 
-/// Formats the short summary, with the path of the HTML report in `out`.
-fn format_brief(view: &View, out: Option<&Path>) -> String {
-    view.to_brief(summary_style(), out.map(|out| out.join("report.html")).as_deref())
+/// Formats the short summary, with the path of the report in `out`.
+fn format_brief(view: &View, out: Option<&Path>, output_options: OutputOptions) -> String {
+    let report = if output_options.no_page { "summary.txt" } else { "report.html" };
+    view.to_brief(summary_style(), out.map(|out| out.join(report)).as_deref())
 }
 
 /// Formats the short summary of a result that is not complete yet.
 pub fn format_preview(view: &View) -> String {
-    reports::internal::brief_without_footer(view, summary_style())
+    reports::formats::terminal::short_answer::brief_without_footer(view, summary_style())
 }
 
 fn summary_style() -> Style {

@@ -5,7 +5,7 @@
 
 use crate::cli::run_log::{PhaseLog, Stopwatch};
 use crate::cli::terminal;
-use ekssim::studies::Phase;
+use crate::studies::Phase;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use sim_eks::quantity::counted;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
 //! `run.log`: the wall time and memory that a run took on this machine. These values are not in `record.json`, because
 //! that file must be identical on every machine.
 
-use sim_eks::internal::Effort;
+use sim_eks::run::Effort;
 use std::fmt;
 use std::time::{Duration, Instant};
 
@@ -75,7 +75,7 @@ pub struct RunLog {
 
 impl fmt::Display for RunLog {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "program       {}", ekssim::PROGRAM)?;
+        writeln!(f, "program       {}", crate::PROGRAM)?;
         writeln!(f, "command       {}", reports::harmless(&self.command))?;
         writeln!(f, "plan          {}", self.plan_hash)?;
         writeln!(f, "seed          {}", self.seed)?;

@@ -16,26 +16,13 @@ pub fn current_command() -> String {
 /// The options that take a value and only control execution or output, so they do not affect the result.
 const EXECUTION_OPTIONS: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
 /// The flags without a value that do not affect the result.
-const OUTPUT_FLAGS: [&str; 9] =
-    ["--stats", "--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief", "--fail-on-open"];
+const OUTPUT_FLAGS: [&str; 10] =
+    ["--stats", "--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief", "--fail-on-open", "--no-page"];
 
-/// The aliases of options, each with the option's canonical name.
-const OPTION_ALIASES: [(&str, &str); 3] =
-    [("--still", "--no-jitter"), ("--measure", "--metric"), ("--keep", "--target")];
-
-/// Returns the command-line arguments that determine a study's result. Aliases are replaced with canonical option
-/// names, so that using an alias changes no output.
+/// Returns the command-line arguments that determine a study's result.
 pub fn result_affecting_arguments() -> Vec<String> {
     let typed: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    remove_options(&typed, &EXECUTION_OPTIONS, &OUTPUT_FLAGS).into_iter().map(with_canonical_name).collect()
-}
-
-fn with_canonical_name(word: String) -> String {
-    let name = word.split('=').next().unwrap_or_default();
-    match OPTION_ALIASES.iter().find(|(old, _)| *old == name) {
-        Some((old, current)) => word.replacen(old, current, 1),
-        None => word,
-    }
+    remove_options(&typed, &EXECUTION_OPTIONS, &OUTPUT_FLAGS)
 }
 
 /// Returns the command line that reproduces a result. It starts with `ekssim`, regardless of the path through which the

@@ -30,7 +30,7 @@ pub fn guard_rendering() -> std::io::Result<()> {
     }
     std::thread::Builder::new().spawn(move || {
         for signal in signals.forever() {
-            scenarios::internal::abort_rendering(|| {
+            scenarios::repository::abort_rendering(|| {
                 if [SIGHUP, SIGQUIT].contains(&signal) {
                     _ = low_level::emulate_default_handler(signal);
                 } else if !HAS_STUDY.load(Ordering::SeqCst) {

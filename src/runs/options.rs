@@ -3,7 +3,6 @@
 use super::{StoppingRule, Store};
 use crate::PROGRAM;
 use sim_eks::Plan;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 /// The options for running a plan's replications: seed, stopping rule, threads, progress reporting and cancellation.
@@ -36,11 +35,6 @@ impl Default for RunOptions<'_> {
 }
 
 impl RunOptions<'_> {
-    /// Returns the number of threads that a study of `plan` uses.
-    pub fn threads_for(&self, plan: &Arc<Plan>) -> usize {
-        self.thread_count_for(plan)
-    }
-
     /// Returns the number of threads to use for `plan`. This is the thread limit, or the size of the first batch of
     /// replications if that is smaller.
     pub(crate) fn thread_count_for(&self, plan: &Plan) -> usize {

@@ -6,15 +6,16 @@
 //! A `Trial` keeps the verdict of the model as it is, so that searches can tell what helps, and names the assumed
 //! replica counts behind its misses. The judge turns that MISSED into OPEN.
 
-use reports::blast_radius::ServiceResult;
+use reports::diagnosis::blast_radius::ServiceResult;
+use reports::diagnosis::cause::{Area, Trait};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use reports::internal::causes::{Area, Trait};
-use scenarios::internal::ReplicaSafety;
+use scenarios::replica_safety::ReplicaSafety;
 use sim_eks::Model;
-use sim_eks::internal::{disruptions_allowed, workloads_with_full_name};
+use sim_eks::plan::workloads_with_full_name;
+use sim_eks::preflight::disruptions_allowed;
 use sim_eks::record::STRANDED_PODS;
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::Objective;
 use std::sync::Arc;
 

@@ -13,7 +13,7 @@ use crate::RunOptions;
 use crate::runs::Runner;
 use crate::runs::run_source::RunSource;
 use crate::runs::trial::Trial;
-use reports::internal::ReplayOutage;
+use reports::results::replay_outage::ReplayOutage;
 use selection::ReplaySelection;
 use sim_eks::record::DetailedRecord;
 use sim_eks::replay::{Limit, MetricValue, Replay, Role};
@@ -179,7 +179,7 @@ impl PlannedReplays<'_> {
     }
 }
 
-/// Simulates one run of an audit again, and returns its replay for [`reports::internal::audit::Weakness::replay`].
+/// Simulates one run of an audit again, and returns its replay for [`reports::results::audit::Weakness::replay`].
 pub(crate) fn record_for_audit(
     model: &Arc<Model>,
     seed: u64,
@@ -188,7 +188,7 @@ pub(crate) fn record_for_audit(
 ) -> Result<serde_json::Value, StudyError> {
     let (record, mut replay) = record_replay(model, seed, replication, AUDIT_REPLAY_BYTES_MAX, options.stop)?;
     replay.run.role = Role::Worst;
-    Ok(reports::internal::replay_to_store(model, replay, ReplayOutage::all_of(&record)))
+    Ok(reports::formats::html::replay_to_store(model, replay, ReplayOutage::all_of(&record)))
 }
 
 fn is_second_replay_affordable(trial: &Trial, source: &RunSource<'_>) -> bool {

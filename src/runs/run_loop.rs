@@ -24,15 +24,7 @@ pub fn study_model(model: Model, study: &RunOptions<'_>) -> Result<Report, Study
     run_study(model, study, Purpose::Page, Previews::default())
 }
 
-/// Like [`study_model`], but without [`Report::replays`], for callers that do not render the HTML report.
-///
-/// # Errors
-/// Fails in the same cases as [`study_model`].
-pub fn study_model_without_replays(model: Model, study: &RunOptions<'_>) -> Result<Report, StudyError> {
-    run_study(model, study, Purpose::Data, Previews::default())
-}
-
-/// Like [`study_model_without_replays`], but each variant gets only the replications that its own verdict needs.
+/// Like [`study_model`], but without replays, and each variant gets only the replications that its own verdict needs.
 pub(crate) fn study_alternatives(
     model: Model,
     study: &RunOptions<'_>,
@@ -44,37 +36,22 @@ pub(crate) fn study_alternatives(
 #[derive(Clone, Copy, PartialEq)]
 enum Purpose {
     Page,
-    Data,
     Alternatives,
 }
 
-/// Like [`study_model`], but calls `on_verdict` once, as soon as more runs cannot change the overall verdict. That
-/// report has no replays yet. After a miss it may be a separate report with fewer runs, and so with other values.
-///
-/// # Errors
-/// Fails in the same cases as [`study_model`].
-pub fn study_model_with_preview(
-    model: Model,
-    study: &RunOptions<'_>,
-    on_verdict: &dyn Fn(&mut Report),
-) -> Result<Report, StudyError> {
-    study_model_observed(model, study, Previews { on_verdict: Some(on_verdict), ..Previews::default() })
-}
-
-/// The callbacks of [`study_model_observed`]. Not part of the API.
-#[doc(hidden)]
+/// The callbacks of [`study_model_observed`].
 #[derive(Clone, Copy, Default)]
 pub struct Previews<'a> {
     /// Called with a report of the first few runs, which decide no objective.
     pub on_first_runs: Option<&'a dyn Fn(&mut Report)>,
-    /// See [`study_model_with_preview`].
+    /// Called once, as soon as more runs cannot change the overall verdict. That report has no replays yet. After a miss
+    /// it may be a separate report with fewer runs, and so with other values.
     pub on_verdict: Option<&'a dyn Fn(&mut Report)>,
     /// Called when all runs have finished.
     pub before_replays: Option<&'a dyn Fn()>,
 }
 
-/// Like [`study_model_with_preview`], with further callbacks. Not part of the API.
-#[doc(hidden)]
+/// Like [`study_model`], and shows its results so far to `previews`.
 pub fn study_model_observed(
     model: Model,
     study: &RunOptions<'_>,
@@ -151,7 +128,7 @@ fn run_study(
     };
     // The report and its replays need the runs of the model that they show.
     if worse_quiet_hour(&model, &trials[0])?.is_some()
-        && let Some(quiet) = scenarios::internal::in_quiet_hour(&model)
+        && let Some(quiet) = scenarios::quiet_hour::in_quiet_hour(&model)
     {
         let mut report =
             run_study(quiet, study, purpose, Previews { on_first_runs: None, on_verdict, before_replays })?;

@@ -5,7 +5,7 @@ use crate::RunOptions;
 use crate::runs::replays::Recorder;
 use crate::runs::store::StoredRuns;
 use crate::runs::trial::{RunOutcomes, ZoneOutcomes};
-use reports::blast_radius::Impacts;
+use reports::diagnosis::blast_radius::Impacts;
 use reports::diagnosis::{Diagnoses, Diagnosis};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model};

@@ -5,7 +5,8 @@ use crate::runs::trial::{Task, Trial};
 use rayon::prelude::*;
 use sim_study::StudyError;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The thread pool that a study's plans and replications share.
 pub(crate) struct Runner<'s> {

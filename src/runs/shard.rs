@@ -61,8 +61,7 @@ impl PlannedRuns {
         PlannedRuns { tasks }
     }
 
-    /// Returns the runs of several studies together. Not part of the API.
-    #[doc(hidden)]
+    /// Returns the runs of several studies together.
     pub fn concat(all: impl IntoIterator<Item = PlannedRuns>) -> PlannedRuns {
         PlannedRuns { tasks: all.into_iter().flat_map(|runs| runs.tasks).collect() }
     }
@@ -82,7 +81,7 @@ impl PlannedRuns {
     /// shards. If the number depends on the plan's verdict, one shard executes all replications of that plan.
     ///
     /// # Errors
-    /// Fails in the same cases as [`crate::study`].
+    /// Fails in the same cases as [`crate::study_model`].
     pub fn run(&self, shard: Shard, store: &Store, options: &RunOptions<'_>) -> Result<(), StudyError> {
         let options = RunOptions { finished: Some(store), ..*options };
         let runner = Runner::new(&options)?;

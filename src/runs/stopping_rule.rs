@@ -153,6 +153,6 @@ mod tests {
     #[test]
     fn flood_of_api_requests_gets_only_the_replications_of_its_scenario() {
         assert_eq!(batches_of("operator-hot-loop"), [3]);
-        assert_eq!(batches_of("az-failure"), [18, 36, 72, 144]);
+        assert_eq!(batches_of("zone-outage"), [18, 36, 72, 144]);
     }
 }

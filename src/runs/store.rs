@@ -18,7 +18,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use journal::{Journal, RecordPosition};
-use reports::internal::replace_file;
+use reports::formats::write::replace_file;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model};
@@ -87,7 +87,7 @@ pub struct Header {
     pub arguments: Vec<String>,
     /// The shard's index, starting at 1, and the number of shards. `[1, 1]` for a single shard.
     pub shard: [u32; 2],
-    /// The hash that identifies the whole study, from [`crate::PlannedRuns::hash`]. It is the same in all shards.
+    /// The hash that identifies the whole study, from [`crate::runs::PlannedRuns::hash`]. It is the same in all shards.
     pub study: String,
 }
 
@@ -127,7 +127,7 @@ const RECORD_BYTES_MAX: u64 = 1 << 30;
 impl Store {
     /// Sets a size limit. Once the compressed records that this process has added take `bytes` in total, further runs
     /// are not stored.
-    pub fn limit(&self, bytes: usize) {
+    pub(crate) fn limit(&self, bytes: usize) {
         self.bytes_max.store(bytes, Ordering::Relaxed);
     }
 
@@ -146,7 +146,7 @@ impl Store {
     /// in the store.
     ///
     /// Runs that finish within `delay` of this call are neither written to the journal nor counted.
-    pub fn open_journal(&self, path_prefix: &Path, delay: Duration) -> usize {
+    pub(crate) fn open_journal(&self, path_prefix: &Path, delay: Duration) -> usize {
         let before = self.len();
         self.runs().extend(
             journal::read_all_entries(path_prefix)
@@ -161,14 +161,14 @@ impl Store {
     ///
     /// # Errors
     /// Returns the message of the I/O error if some runs could not be written to the journal.
-    pub fn close_journal(&self) -> Result<(), String> {
+    pub(crate) fn close_journal(&self) -> Result<(), String> {
         let journal = self.journal().take();
         journal.as_ref().and_then(Journal::write_error).map_or(Ok(()), |problem| Err(problem.to_owned()))
     }
 
     /// Removes the journal files whose paths begin with `path_prefix`, except those that a running command is writing. Returns
     /// whether any were removed.
-    pub fn remove_journals(path_prefix: &Path) -> bool {
+    pub(crate) fn remove_journals(path_prefix: &Path) -> bool {
         journal::remove_unlocked_files(path_prefix)
     }
 
@@ -196,8 +196,8 @@ impl Store {
     /// Writes all runs to a file atomically, by renaming a temporary file.
     ///
     /// # Errors
-    /// [`StoreError::File`] if I/O fails.
-    pub fn write(&self, header: &Header, path: &Path) -> Result<(), StoreError> {
+    /// `StoreError::File` if I/O fails.
+    pub(crate) fn write(&self, header: &Header, path: &Path) -> Result<(), StoreError> {
         replace_file(path, |file| self.write_shard_file(header, file))
             .map_err(|problem| StoreError::File { path: path.to_owned(), problem })
     }
@@ -217,8 +217,8 @@ impl Store {
     /// Loads all runs of a shard file and returns its header. On an error, no run is loaded.
     ///
     /// # Errors
-    /// [`StoreError`] if the file cannot be read or is not a complete shard file.
-    pub fn read(&self, path: &Path) -> Result<Header, StoreError> {
+    /// `StoreError` if the file cannot be read or is not a complete shard file.
+    pub(crate) fn read(&self, path: &Path) -> Result<Header, StoreError> {
         let failed = |problem| StoreError::File { path: path.to_owned(), problem };
         let damaged = |what: &str| StoreError::Damaged { path: path.to_owned(), what: what.to_owned() };
         let mut file = BufReader::new(File::open(path).map_err(failed)?);

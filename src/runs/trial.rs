@@ -28,15 +28,14 @@ use crate::runs::prepared_cluster::PreparedCluster;
 use crate::runs::run_source::RunSource;
 use crate::{RunOptions, StoppingRule};
 use reports::RunWarning;
-use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
-use reports::internal::{Blame, Evidence, Judged, judge};
+use reports::diagnosis::blast_radius::BlastRadius;
+use reports::diagnosis::judge::{Blame, Evidence, Judged, judge};
 use sim_eks::record::{DetailedRecord, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model, Plan};
-use sim_kernel::internal::SortedSet;
-use sim_study::internal::worst_verdict;
-use sim_study::{Decision, Findings, Objective, StudyError, VerdictStatus};
+use sim_kernel::SortedSet;
+use sim_study::{Decision, Findings, Objective, StudyError, VerdictStatus, worst_verdict};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -369,7 +368,9 @@ impl Task {
 
     /// Returns the number of tests in the whole study that could report a miss by chance.
     fn tests_for_a_miss(&self) -> u32 {
-        self.correction.missed_error_divisor.saturating_mul(reports::internal::test_count(&self.plan.objectives) as u32)
+        self.correction
+            .missed_error_divisor
+            .saturating_mul(reports::diagnosis::verdict::limits::test_count(&self.plan.objectives) as u32)
     }
 
     fn samplers<'a>(&self, sources: &'a [RunSource<'a>]) -> ZoneSamplers<'a> {

@@ -2,11 +2,11 @@
 
 use super::Simulation;
 use crate::studies::Source;
-use reports::internal::shell_quote;
+use reports::results::summary::shell_quote;
 use scenarios::environment::Variables;
-use scenarios::internal::{FolderOptions, InputFiles, TerraformAssignment};
 use scenarios::price_file::{self, CustomPrices};
-use scenarios::{Extras, Filenames, Imported, InputErrors, TraceRequest};
+use scenarios::repository::FolderOptions;
+use scenarios::{Extras, Filenames, Imported, InputErrors, InputFiles, TerraformAssignment, TraceRequest};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use std::path::PathBuf;

@@ -2,8 +2,7 @@
 
 use super::{Simulation, SimulationError, on_large_stack};
 use crate::RunOptions;
-use crate::studies::Observer;
-use crate::studies::{FitCheck, SizingOptions, Source, StudyDefinition, StudyResult};
+use crate::studies::{FitCheck, Observer, SizingOptions, Source, StudyDefinition, StudyResult};
 use crate::what_if::{self, BenchmarkAlternatives, Comparison};
 use scenarios::Suite;
 
@@ -42,8 +41,8 @@ impl Simulation {
             return Err(SimulationError::Question("expected a setting to vary, such as nodes=6..12".to_owned()));
         }
         self.study(|source, options| {
-            let (sweep, objects) = what_if::sweep(source, &self.scenario, &axes, &[])?;
-            Ok(sweep.with_objects(objects).answer(options)?)
+            let sweep = what_if::sweep(source, &self.scenario, &axes, &[])?;
+            Ok(sweep.answer(options, Observer::NONE)?)
         })
     }
 
@@ -55,7 +54,7 @@ impl Simulation {
     pub fn size(&self) -> Result<StudyResult, SimulationError> {
         let scenario = self.has_own_scenario.then_some(self.scenario.as_str());
         self.study(|source, options| {
-            Ok(what_if::sizing(source, scenario, &SizingOptions::default())?.1.answer(options)?)
+            Ok(what_if::sizing(source, scenario, &SizingOptions::default())?.1.answer(options, Observer::NONE)?)
         })
     }
 
@@ -77,7 +76,7 @@ impl Simulation {
                 return Err(SimulationError::NoFiles);
             }
             let alternatives = BenchmarkAlternatives::new(suite.clone(), source, &architectures, options)?;
-            Ok(alternatives.beside(vec![("today".to_owned(), source)], &[])?.answer(options)?)
+            Ok(alternatives.beside(vec![("today".to_owned(), source)], &[])?.answer(options, Observer::NONE)?)
         })
     }
 

@@ -14,4 +14,3 @@ mod variant_ranking;
 
 pub use advisor::{Advice, Advisor};
 pub use follow_up::follow_up_report;
-pub use variant_ranking::{advice_of, runs_of_advice};

@@ -52,14 +52,14 @@ use super::shared::Source;
 use super::shared::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
 use super::shared::fixes::Recommendation;
 use super::{StudyDefinition, StudyResult};
-use crate::runs::Runner;
 use crate::runs::trial::Task;
-use crate::{PlannedRuns, RunOptions, StoppingRule};
+use crate::runs::{PlannedRuns, Runner};
+use crate::{RunOptions, StoppingRule};
 use progress::Progress;
 use reports::Question;
 use scenarios::InputErrors;
 use sim_eks::Model;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::StudyError;
 use std::sync::Arc;
 use survey::{Cluster, Rules, Survey};
@@ -76,7 +76,7 @@ pub struct Audit<'a> {
     format_command: &'a dyn Fn(&[String]) -> String,
 }
 
-/// The outcome of an [`Audit`].
+/// The outcome of [`Simulation::audit`](crate::Simulation::audit).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct AuditReport {
@@ -90,7 +90,7 @@ pub struct AuditReport {
     pub changed_model: Arc<Model>,
     /// Further changes that helped on top of `changes`, but that only the cluster's owner can tell are safe.
     pub questions: Vec<Question>,
-    /// The names of the weaknesses that only [`Audit::with_all_accepted`] has accepted.
+    /// The names of the weaknesses that only `ekssim audit --accept-all` has accepted.
     pub newly_accepted: Vec<String>,
     /// The workloads whose findings do not count, because it is only guessed that they run on this cluster.
     excused_by_pairing: SortedSet<String>,
@@ -172,8 +172,7 @@ impl<'a> Audit<'a> {
         Audit { searches_fixes, ..self }
     }
 
-    /// Returns the same audit. If it trusts a guessed pairing of cluster and workloads, that excuses no miss. Not part of the API.
-    #[doc(hidden)]
+    /// Returns the same audit. If it trusts a guessed pairing of cluster and workloads, that excuses no miss.
     #[must_use]
     pub fn trusting_pairing(&self, trusts_pairing: bool) -> Self {
         Audit { cluster: self.cluster.clone(), rules: Rules { trusts_pairing, ..self.rules }, ..*self }
@@ -194,13 +193,12 @@ impl<'a> Audit<'a> {
     /// Runs the audit.
     ///
     /// # Errors
-    /// Fails in the same cases as [`crate::study`].
+    /// Fails in the same cases as [`crate::study_model`].
     pub fn run(&self, options: &RunOptions<'_>) -> Result<AuditReport, StudyError> {
         self.run_observed(options, Observer::NONE)
     }
 
-    /// Like [`Audit::run`], and reports each phase. Not part of the API.
-    #[doc(hidden)]
+    /// Like [`Audit::run`], and reports each phase.
     pub fn run_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<AuditReport, StudyError> {
         observer.start(Phase::PlacingPods);
         let progress = Progress::new(options.progress, observer.on_phase);
@@ -271,7 +269,7 @@ impl StudyDefinition for Audit<'_> {
         PlannedRuns::of_independent_tasks(models.map(task).collect())
     }
 
-    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, options: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         Ok(self.run(options)?.result)
     }
 }

@@ -11,22 +11,20 @@ mod output;
 mod services;
 
 pub use super::shared::year::{INCIDENTS, ROUTINE_CHANGES};
-pub use incidents::{Incident, incidents_with_objects, year_with_objects};
+pub use incidents::{Incident, incidents_of_year};
 
 use super::StudyDefinition;
 use super::shared::observer::Observer;
-use super::shared::plan_study::PlanStudy;
-use super::shared::plan_study::impl_study_definition;
 use super::shared::year::{is_added_routine, minutes_after_warm_up};
-use crate::runs::Runner;
 use crate::runs::trial::{Task, Trial};
-use crate::{PlannedRuns, RunOptions, StoppingRule};
+use crate::runs::{PlannedRuns, Runner};
+use crate::{RunOptions, StoppingRule};
 use downtime::Unavailability;
 use output::{Downtime, Users};
-use reports::internal::{Evidence, judge};
+use reports::diagnosis::judge::{Evidence, judge};
 use reports::{RunWarning, StudyResult};
 use sim_eks::spec::Spec;
-use sim_eks::{Collection, Model, Plan};
+use sim_eks::{Collection, Model};
 use sim_kernel::{RunKey, StreamId};
 use sim_study::StudyError;
 use sim_study::years::MINUTES_OF_A_YEAR;
@@ -51,38 +49,41 @@ const REQUEST_AVAILABILITY: &str = "traffic.availability";
 const DURATIONS_PER_INCIDENT: usize = 5;
 const VARIANT_SEED_STREAM: StreamId = StreamId::new("year/form");
 
-impl_study_definition!(Availability: "incident variants");
-
-impl PlanStudy for Availability {
-    fn plans(&self) -> Vec<&Plan> {
-        self.incidents.iter().flat_map(|incident| &incident.forms).map(|(_, plan)| &**plan).collect()
+impl StudyDefinition for Availability {
+    fn work(&self, study: &RunOptions<'_>) -> PlannedRuns {
+        PlannedRuns::of_independent_tasks(self.tasks(study))
     }
 
-    fn work_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> PlannedRuns {
-        PlannedRuns::of_independent_tasks(self.tasks(models, study))
-    }
-
-    fn answer_on(
-        &self,
-        models: &[Arc<Model>],
-        study: &RunOptions<'_>,
-        observer: Observer<'_>,
-    ) -> Result<StudyResult, StudyError> {
-        let (runner, tasks) = (Runner::new(study)?, self.tasks(models, study));
+    fn answer(&self, study: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+        let (runner, tasks) = (Runner::new(study)?, self.tasks(study));
         if observer.on_findings.is_some() && study.finished.is_some() {
             let (sample, sampled_tasks) = self.first_sample(&tasks);
             // The store keeps these runs, so they count again below, but cost nothing.
             runner.expect(&tasks);
-            let mut estimate = sample.estimate(models, &sampled_tasks, &runner)?;
+            let mut estimate = sample.estimate(&sampled_tasks, &runner)?;
             estimate.edit_answer(|answer| answer.screen.verdict = Some(sim_study::VerdictStatus::Open));
             observer.preview(|| estimate);
             runner.withdraw(&tasks);
         }
-        self.estimate(models, &tasks, &runner)
+        let specs = Vec::from_iter(self.models().map(|model| Spec::of(model)));
+        Ok(self.estimate(&tasks, &runner)?.with_input_warnings(&specs))
     }
 }
 
 impl Availability {
+    /// Simulates the incidents, and estimates the year.
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`crate::study_model`].
+    pub fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        StudyDefinition::answer(self, options, Observer::NONE)
+    }
+
+    /// Returns the variants of all incidents, in order.
+    fn models(&self) -> impl Iterator<Item = &Arc<Model>> {
+        self.incidents.iter().flat_map(|incident| &incident.forms).map(|(_, model)| model)
+    }
+
     /// Returns the study with one variant of each incident, and a task for the first run of each.
     fn first_sample(&self, mut tasks: &[Task]) -> (Availability, Vec<Task>) {
         let (mut sample, mut sampled_tasks) = (self.clone(), Vec::new());
@@ -96,7 +97,7 @@ impl Availability {
         (sample, sampled_tasks)
     }
 
-    fn estimate(&self, models: &[Arc<Model>], tasks: &[Task], runner: &Runner<'_>) -> Result<StudyResult, StudyError> {
+    fn estimate(&self, tasks: &[Task], runner: &Runner<'_>) -> Result<StudyResult, StudyError> {
         let read = |task: &Task, trial: Trial| {
             let of = |time| Unavailability::of(&trial, self.run_metric(), time);
             let mut lost = [of(|it| it.lost_with_guesses), of(|it| it.lost)];
@@ -124,7 +125,7 @@ impl Availability {
         let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
         let warnings: Vec<RunWarning> =
             named.filter(|warning| !warning.is_about_verdict() && !warning.is_gap()).collect();
-        let baseline = models.first().filter(|_| self.is_by_service());
+        let baseline = self.models().next().filter(|_| self.is_by_service());
         let downtime_of = |incidents| Downtime {
             incidents,
             by_metric: downtime::causes(incidents, variants.iter().map(Unavailability::by_metric)),
@@ -132,13 +133,13 @@ impl Availability {
         };
         let released = self.incidents.iter().take_while(|it| !is_added_routine(&it.name)).count();
         let (failures, year) = (downtime_of(&self.incidents[..released]), downtime_of(&self.incidents));
-        let most_lost = |times| services::most_time_lost(self, models.first()?, times);
+        let most_lost = |times| services::most_time_lost(self, self.models().next()?, times);
         let users = most_lost(&lost).zip(most_lost(&lost_for_certain)).map(|(year, without_guesses)| Users {
             omits_strays: strays.concat().contains(&year.name),
             year,
             without_guesses,
         });
-        let mut evidence = models.first().map(|model| Evidence::of_input(Spec::of(model))).unwrap_or_default();
+        let mut evidence = self.models().next().map(|model| Evidence::of_input(Spec::of(model))).unwrap_or_default();
         let worst = baseline.zip(year.services.first());
         evidence
             .gaps
@@ -146,7 +147,7 @@ impl Availability {
         let judged = judge(evidence);
         let empty = runner.options.empty_result("availability");
         let mut result = output::build_result(self, [&failures, &year], users.as_ref(), &judged, empty);
-        if let (Some(model), Some(Some(usd))) = (models.first(), prices.first()) {
+        if let (Some(model), Some(Some(usd))) = (self.models().next(), prices.first()) {
             result.edit_answer(|answer| answer.add_price(Spec::of(model), *usd));
         }
         Ok(result.with_reasons(&judged, &warnings))
@@ -176,15 +177,15 @@ impl Availability {
     ///
     /// Each variant gets its own seed. Common random numbers would not help, because the downtimes are added up and not
     /// compared.
-    fn tasks(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Vec<Task> {
+    fn tasks(&self, study: &RunOptions<'_>) -> Vec<Task> {
         let collection = Collection::for_metrics([self.run_metric()]);
-        let (mut tasks, mut models) = (Vec::new(), models.iter());
+        let mut tasks = Vec::new();
         for (incident, Incident { forms, .. }) in (0..).zip(&self.incidents) {
             let runs = match study.runs {
                 StoppingRule::Exactly(runs) => runs,
                 _ => StoppingRule::FIRST.div_ceil(forms.len().max(1) as u32).max(2),
             };
-            for (variant_index, model) in models.by_ref().take(forms.len()).enumerate() {
+            for (variant_index, (_, model)) in forms.iter().enumerate() {
                 let seed =
                     RunKey::new(study.seed, 0).draw(VARIANT_SEED_STREAM, incident, variant_index as u64).next_u64();
                 tasks.push(Task {

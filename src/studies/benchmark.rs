@@ -28,21 +28,24 @@ use super::shared::Source;
 use super::shared::completeness::Completeness;
 use super::shared::fixes::remedies_for_misses;
 use super::shared::source::without_notes;
-use crate::runs::Runner;
 use crate::runs::trial::{Task, Trial};
-use crate::{PlannedRuns, RunOptions, StoppingRule};
+use crate::runs::{PlannedRuns, Runner};
+use crate::studies::shared::observer::Observer;
+use crate::{RunOptions, StoppingRule};
 use measurement::Figure;
 use ranking::{Architecture, Ranking, favored_by_accident};
+use reports::answer::Answer;
 use reports::chart::{Diagram, Grid, Tile};
-use reports::internal::answer::{Answer, Label};
-use reports::internal::benchmark::{FigureRow, Sample};
-use reports::internal::{Evidence, Gap, Judged, is_met_on_average, is_unfinished_change, judge, judge_study};
+use reports::diagnosis::judge::{Evidence, Judged, judge, judge_study};
+use reports::diagnosis::run_warnings::{is_met_on_average, is_unfinished_change};
+use reports::diagnosis::scope::Gap;
+use reports::results::benchmark::{FigureRow, Sample};
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::{Value, json};
-use sim_eks::internal::NoteTopic;
 use sim_eks::quantity::counted;
-use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
+use sim_eks::spec::{NoteTopic, ServiceGraph, Spec, StepSpec};
 use sim_eks::{Model, Plan};
 use sim_study::years::Rate;
 use sim_study::{StudyError, Unit, VerdictStatus};
@@ -92,24 +95,8 @@ const SUITE_3_CAVEAT: &str = "these loads stay far below what the tiers bear, so
     cores and rate limits are assumed, and pod startup does not slow down with the cluster's size as it really does";
 
 impl<'s> Benchmark<'s> {
-    /// Creates a benchmark that runs the first built-in suite (`suite-1`). Each architecture is a display name and the
-    /// input files of a cluster.
-    ///
-    /// # Errors
-    /// Returns all errors of the first architecture that cannot be loaded.
-    pub fn of(architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
-        Benchmark::of_suite(Suite::first(), architectures)
-    }
-
-    /// Creates a benchmark that runs `suite`. Each architecture is a display name and the input files of a cluster.
-    ///
-    /// # Errors
-    /// Returns all errors of the first architecture that cannot be loaded.
-    pub fn of_suite(suite: Suite, architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
-        Benchmark::with_rates(suite, architectures, &[])
-    }
-
-    /// Like [`Benchmark::of_suite`], with your own yearly rates of incidents, by their names.
+    /// Creates a benchmark that runs `suite`, with your own yearly rates of incidents, by their names. Each architecture
+    /// is a display name and the input files of a cluster.
     ///
     /// # Errors
     /// Returns all errors of the first architecture that cannot be loaded.
@@ -194,7 +181,7 @@ impl<'s> Benchmark<'s> {
                 time_lost: year::time_lost_in(&trial),
                 cluster: report::describe_cluster(&trial),
                 lacks_capacity: measurement::lacks_capacity(&trial),
-                is_served_by_accident: reports::internal::is_served_by_accident(&trial.findings),
+                is_served_by_accident: reports::answer::accident::is_served_by_accident(&trial.findings),
                 needs_fix: trial.verdict == Some(VerdictStatus::Missed),
             };
             let mut warnings = trial.warnings();
@@ -327,7 +314,7 @@ impl<'s> Benchmark<'s> {
         let has_requests = self.has_traffic() || self.cases[0].model.iter().any(|it| has_public_service(it));
         let chosen = self.cases[ranking.choice()].model.as_ref();
         let shares_nat_gateway =
-            chosen.is_ok_and(|it| reports::internal::zone_of_shared_nat_gateway(&it.cluster).is_some());
+            chosen.is_ok_and(|it| reports::diagnosis::egress::zone_of_shared_nat_gateway(&it.cluster).is_some());
         let wording = answer::Wording { ranking, judged, names, workloads, has_requests, shares_nat_gateway };
         ranking.figures.store_in(result);
         result.named.insert("choice".to_owned(), wording.to_json());
@@ -358,7 +345,7 @@ impl StudyDefinition for Benchmark<'_> {
         PlannedRuns::of_independent_tasks(self.tasks(study).into_iter().chain(yearly).collect())
     }
 
-    fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, study: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         let mut warnings = Vec::new();
         let runner = Runner::new(study)?;
         let mut cases = self.run_cases(&runner, &mut warnings)?;
@@ -423,7 +410,9 @@ impl StudyDefinition for Benchmark<'_> {
             Vec::from_iter(first.map(|it| without_notes(it, |topic| has_own_load && topic == NoteTopic::ExampleInput)));
         // The answer says what each named architecture changes.
         for model in models.iter_mut().skip(1) {
-            model.notes.retain(|note| scenarios::internal::NamedArchitecture::of_field(&note.field).is_none());
+            model
+                .notes
+                .retain(|note| scenarios::scenario::architecture::NamedArchitecture::of_field(&note.field).is_none());
         }
         let result = result.with_answer(answer).with_reasons(&study, &warnings);
         Ok(result.with_input_warnings(&Vec::from_iter(models.iter().map(Spec::of))).with_scope_of_rows(&judged))

@@ -13,15 +13,17 @@ mod parameter_scaling;
 
 use super::StudyDefinition;
 use super::shared::Source;
-use crate::runs::Runner;
 use crate::runs::trial::Task;
-use crate::{PlannedRuns, RunOptions, StoppingRule};
-use reports::internal::{Evidence, Gap, judge};
+use crate::runs::{PlannedRuns, Runner};
+use crate::studies::shared::observer::Observer;
+use crate::{RunOptions, StoppingRule};
+use reports::diagnosis::judge::{Evidence, judge};
+use reports::diagnosis::scope::Gap;
 use reports::{Cell, StudyResult};
 use sim_eks::parameters::DECLARATIONS;
 use sim_eks::spec::Spec;
 use sim_eks::{Confidence, Declaration, Model, Plan};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
@@ -67,6 +69,16 @@ const SEARCH_TOLERANCE: f64 = 0.1;
 /// to at most this fraction.
 const EXPLAINED_GAP_TOLERANCE: f64 = 0.2;
 
+impl Calibration<'_> {
+    /// Simulates the drill, and searches for the parameters that explain a difference.
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`crate::study_model`].
+    pub fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        StudyDefinition::answer(self, options, Observer::NONE)
+    }
+}
+
 impl StudyDefinition for Calibration<'_> {
     fn work(&self, study: &RunOptions<'_>) -> PlannedRuns {
         let groups = self.parameter_groups();
@@ -80,7 +92,7 @@ impl StudyDefinition for Calibration<'_> {
         )
     }
 
-    fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, study: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         let runner = Runner::new(study)?;
         let base = self.model();
         let trial = runner.run_task(&full_replications_task(&base, study))?;

@@ -61,14 +61,14 @@ mod table_lines;
 mod trade_offs;
 mod transitions;
 
-#[doc(hidden)]
 pub use environments::EnvironmentDiffs;
 pub use limits::{CostLimit, Limits};
 
 use super::shared::Source;
 use super::{StudyDefinition, StudyResult};
-use crate::runs::Runner;
-use crate::{PlannedRuns, RunOptions, StoppingRule, Store};
+use crate::runs::{PlannedRuns, Runner};
+use crate::studies::shared::observer::Observer;
+use crate::{RunOptions, StoppingRule, Store};
 use derived_incidents::ClusterAtRest;
 use first_look::FirstLook;
 use incident_comparison::IncidentResult;
@@ -187,7 +187,7 @@ impl StudyDefinition for Diff<'_> {
         PlannedRuns::of_independent_tasks(tasks)
     }
 
-    fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, study: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         // An inconclusive incident is evaluated again with more replications, which reuses the earlier runs. So keep
         // the runs in memory if the study does not store them already.
         let memory_store = Store::default();

@@ -36,18 +36,16 @@ use super::shared::limits::tiers::{self, TIERS, TierReach};
 use super::shared::observer::{Observer, Phase};
 use super::shared::source::without_notes;
 use super::{StudyDefinition, StudyResult};
-use crate::runs::Runner;
-use crate::{PlannedRuns, RunOptions};
+use crate::RunOptions;
+use crate::runs::{PlannedRuns, Runner};
 use cluster::GrowingCluster;
 use reports::diagnosis::Cause;
-use reports::internal::{Evidence, Miss};
+use reports::diagnosis::judge::{Evidence, Miss};
 use scenarios::InputErrors;
 use sim_eks::Model;
-use sim_eks::internal::ClusterSize;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::TrafficGuess;
+use sim_eks::preflight::ClusterSize;
 use sim_eks::quantity::Tier;
-use sim_eks::spec::Spec;
+use sim_eks::spec::{NoteTopic, Spec, TrafficGuess};
 use sim_study::StudyError;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -196,11 +194,7 @@ impl StudyDefinition for Headroom<'_> {
         PlannedRuns::of_independent_tasks(replays.chain(confirmation::task(&self.cluster, 1.0, options)).collect())
     }
 
-    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        Ok(self.run(options)?.result)
-    }
-
-    fn answer_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
         Ok(self.run_observed(options, observer)?.result)
     }
 }
@@ -209,7 +203,7 @@ impl Headroom<'_> {
     /// Runs the study.
     ///
     /// # Errors
-    /// Fails in the same cases as [`crate::study`].
+    /// Fails in the same cases as [`crate::study_model`].
     pub fn run(&self, options: &RunOptions<'_>) -> Result<HeadroomReport, StudyError> {
         self.run_observed(options, Observer::NONE)
     }

@@ -48,7 +48,6 @@ pub(crate) mod missing_requests;
 mod named_incident;
 pub(crate) mod naming;
 pub(crate) mod observer;
-pub(crate) mod plan_study;
 pub(crate) mod pod_limit;
 pub(crate) mod reach;
 pub(crate) mod remedies;

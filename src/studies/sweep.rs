@@ -7,15 +7,16 @@ mod verdict_changes;
 use super::StudyDefinition;
 use super::shared::Combination;
 use super::shared::observer::Observer;
-use super::shared::plan_study::PlanStudy;
-use super::shared::plan_study::impl_study_definition;
-use crate::runs::Runner;
+use crate::RunOptions;
 use crate::runs::trial::{MultipleTestCorrection, Task};
-use crate::{PlannedRuns, RunOptions};
-use reports::internal::{Judged, RequestRows, with_sweep_tables};
+use crate::runs::{PlannedRuns, Runner};
+use reports::answer::alternatives::sweep_table::CHOSEN_ROW_KEY;
+use reports::answer::requests::comparison::{RequestRows, with_sweep_tables};
+use reports::diagnosis::judge::Judged;
 use reports::{Cell, Column, Row, RunWarning, StudyResult};
-use sim_eks::{Model, Plan};
-use sim_kernel::internal::SortedSet;
+use sim_eks::Model;
+use sim_eks::spec::Spec;
+use sim_kernel::SortedSet;
 use sim_study::{Objective, StudyError};
 use std::sync::Arc;
 
@@ -55,24 +56,13 @@ struct Series<'p> {
 /// The number of metrics to show if the scenario has no objectives and the user has requested no metrics.
 const DEFAULT_METRIC_COUNT: usize = 3;
 
-impl_study_definition!(Sweep: "combinations");
-
-impl PlanStudy for Sweep {
-    fn plans(&self) -> Vec<&Plan> {
-        self.combinations.iter().map(|combination| &*combination.plan).collect()
+impl StudyDefinition for Sweep {
+    fn work(&self, options: &RunOptions<'_>) -> PlannedRuns {
+        PlannedRuns::of_independent_tasks(self.tasks(options))
     }
 
-    fn work_on(&self, models: &[Arc<Model>], options: &RunOptions<'_>) -> PlannedRuns {
-        PlannedRuns::of_independent_tasks(self.tasks(models, options))
-    }
-
-    fn answer_on(
-        &self,
-        models: &[Arc<Model>],
-        options: &RunOptions<'_>,
-        _: Observer<'_>,
-    ) -> Result<StudyResult, StudyError> {
-        let results = Runner::new(options)?.run_tasks(&self.tasks(models, options), |task, trial| {
+    fn answer(&self, options: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
+        let results = Runner::new(options)?.run_tasks(&self.tasks(options), |task, trial| {
             let point = SweepPoint {
                 row: trial.table_row(&task.plan, &self.measures),
                 verdict: None,
@@ -111,21 +101,26 @@ impl PlanStudy for Sweep {
             ],
             ..options.empty_result("sweep")
         };
-        if models.iter().any(|model| model.judges_every_zone()) {
+        if self.models().any(|model| model.judges_every_zone()) {
             result.notes.push("Each row shows the results for its worst zone.".to_owned());
         }
         let cheapest = verdict_changes::cheapest_passing(&points);
-        result.named.extend(cheapest.map(|(at, _)| (reports::internal::CHOSEN_ROW_KEY.to_owned(), at.into())));
+        result.named.extend(cheapest.map(|(at, _)| (CHOSEN_ROW_KEY.to_owned(), at.into())));
         let requests: Vec<&RequestRows> = points.iter().map(|point| &point.requests).collect();
         answer.add_open_rows(&result.rows, &judged, &study);
         Ok(with_sweep_tables(result, answer, &requests, objectives)
             .with_reasons(&study, &warnings)
-            .with_scope_of_rows(&judged))
+            .with_scope_of_rows(&judged)
+            .with_input_warnings(&Vec::from_iter(self.models().map(|model| Spec::of(model)))))
     }
 }
 
 impl Sweep {
-    fn tasks(&self, models: &[Arc<Model>], options: &RunOptions<'_>) -> Vec<Task> {
+    fn models(&self) -> impl Iterator<Item = &Arc<Model>> {
+        self.combinations.iter().map(|combination| &combination.model)
+    }
+
+    fn tasks(&self, options: &RunOptions<'_>) -> Vec<Task> {
         // Correct for multiple comparisons. The sweep looks for the one value at which the verdict changes, and a
         // binary search over n values would need only about log2(n) verdicts to find it. So the allowed error
         // probability is divided by that number, not by the number of combinations.
@@ -135,8 +130,7 @@ impl Sweep {
             missed_error_divisor: verdicts,
             node_independent_plan_count: verdicts,
         };
-        models
-            .iter()
+        self.models()
             .map(|model| Task { correction: multiplicity, ..Task::new(model, options).with_all_metrics() })
             .collect()
     }
@@ -154,9 +148,9 @@ impl Sweep {
     /// Returns the columns of the result table, and the objectives that all combinations share. If the objectives
     /// differ between combinations, the returned list of objectives is empty and the column headings show no targets.
     fn columns_and_objectives(&self) -> (Vec<Column>, &[Objective]) {
-        let objectives = self.combinations.first().map_or(&[][..], |first| &first.plan.objectives);
+        let objectives = self.combinations.first().map_or(&[][..], |first| &first.model.objectives);
         let mut columns = reports::columns(objectives, &self.measures);
-        if self.combinations.iter().all(|item| item.plan.objectives == objectives) {
+        if self.combinations.iter().all(|item| item.model.objectives == objectives) {
             return (columns, objectives);
         }
         columns.splice(..objectives.len(), objectives.iter().map(|item| Column::of_measure(&item.measure)));

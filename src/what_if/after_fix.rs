@@ -4,8 +4,9 @@
 use super::Comparison;
 use crate::studies::{Observer, Remedy, Source, assumed_requests, remedies_for_application};
 use crate::{Report, RunOptions, SimulationError};
-use reports::internal::answer::{Entry, Topic};
-use reports::internal::{RESIZED, UNCHANGED};
+use reports::answer::Entry;
+use reports::answer::alternatives::{RESIZED, UNCHANGED};
+use reports::results::short_answer::Topic;
 use reports::{Cell, Detail, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_study::StudyError;
@@ -66,7 +67,7 @@ impl AfterFix<'_> {
 
     /// Returns the fixes that the input accepts together.
     fn fixes(&self, report: &Report, is_for_misses: bool) -> Vec<Remedy> {
-        let today = reports::internal::base_scenario(report.model());
+        let today = reports::diagnosis::scope::base_scenario(report.model());
         let mut all = Vec::from_iter(self.lacks_requests.then(|| assumed_requests(&today)).flatten());
         if is_for_misses {
             all.extend(remedies_for_application(&today, &report.findings, &report.diagnoses_of_objectives()));

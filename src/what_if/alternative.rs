@@ -8,13 +8,16 @@ use crate::studies::{
 };
 use crate::{RunOptions, SimulationError};
 use reports::StudyResult;
-use reports::internal::answer::{Entry, Label, Topic, capitalized_unless_a_name, format_names};
-use reports::internal::{RESIZED, RESIZED_LABEL};
-use scenarios::InputErrors;
-use scenarios::internal::{Aspect, NamedArchitecture, find_built_in, is_setting};
+use reports::answer::Entry;
+use reports::answer::alternatives::{RESIZED, RESIZED_LABEL};
+use reports::results::sentence_format::capitalized_unless_a_name;
+use reports::results::short_answer::{Topic, format_names};
+use reports::results::study_result::label::Label;
+use scenarios::scenario::architecture::{Aspect, NamedArchitecture};
+use scenarios::{InputErrors, find_built_in, is_setting};
 use serde_json::json;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Variant;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
@@ -319,7 +322,7 @@ impl Alternatives {
             result.edit_answer(|answer| answer.add(Entry::context(Topic::Tested, text)));
         }
         if let Some(rule) = self.rule {
-            result.notes.push(format!("{}.", reports::internal::answer::capitalized(rule)));
+            result.notes.push(format!("{}.", reports::results::sentence_format::capitalized(rule)));
             result.named.insert("sizing_rule".to_owned(), json!(rule));
             result.edit_answer(|answer| answer.add(Entry::context(Topic::Tested, rule)));
         }
@@ -540,7 +543,7 @@ pub fn size_variants(
                 format!("{name} cannot be compared: {}", reason.into_reason())
             }
         };
-        add_note(model, reports::internal::VARIANT_CHANGE_FIELD, text);
+        add_note(model, reports::answer::run::VARIANT_CHANGE_FIELD, text);
     }
     Ok(())
 }

@@ -2,7 +2,6 @@
 
 use crate::SimulationError;
 use crate::studies::{Combination, Source, Sweep};
-use sim_eks::objects::Objects;
 use sim_eks::plan::WorkloadCall;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
@@ -188,7 +187,7 @@ fn format_overrides(settings: &[(String, String)]) -> Vec<String> {
     settings.iter().map(|(path, value)| format!("{path}={value}")).collect()
 }
 
-/// Returns the sweep over `axes`, each a `PATH=VALUES`, with the Kubernetes objects of each combination.
+/// Returns the sweep over `axes`, each a `PATH=VALUES`.
 ///
 /// # Errors
 /// If an axis or the input is invalid.
@@ -197,33 +196,33 @@ pub fn sweep(
     scenario: &str,
     axes: &[String],
     metrics: &[String],
-) -> Result<(Sweep, Vec<Objects>), SimulationError> {
+) -> Result<Sweep, SimulationError> {
     let axes = axes.iter().map(|path| Axis::parse(path)).collect::<Result<Vec<_>, _>>()?;
     let all = combinations(&axes)?;
     let sets =
         super::with_equal_durations(source, scenario, &Vec::from_iter(all.iter().map(|it| format_overrides(it))))?;
-    let (source, mut cases, mut objects) = (Source { sets: &sets, ..source }, Vec::new(), Vec::new());
+    let (source, mut cases) = (Source { sets: &sets, ..source }, Vec::new());
     for settings in all {
         let sets = format_overrides(&settings);
         let model = source.model_variation(scenario, &sets)?;
-        cases.push(Combination { name: sets.join(" "), settings, plan: Arc::new(model.plan) });
-        objects.push(model.objects);
+        cases.push(Combination { name: sets.join(" "), settings, model: Arc::new(model) });
     }
     check_same_objective_metrics(cases.iter())?;
-    let last = &cases.last().expect("every axis has a value").plan;
+    let last = &cases.last().expect("every axis has a value").model;
     // A sweep over a client's settings shows how much of its load is served.
     let swept_clients = last.workloads.iter().filter(|client| client.does != WorkloadCall::Watch);
     let swept_clients = swept_clients.filter(|_| axes.iter().any(|axis| axis.path.starts_with("clients")));
     let rates =
         swept_clients.take(1).flat_map(|client| ["offered", "rate"].map(|it| format!("client.{}.{it}", client.name)));
     let measures = metrics.iter().cloned().chain(rates.filter(|it| !metrics.contains(it))).collect();
-    Ok((Sweep { title: last.title.clone(), measures, combinations: cases }, objects))
+    Ok(Sweep { title: last.title.clone(), measures, combinations: cases })
 }
 
 /// Rejects a sweep unless the objectives of all its combinations use the same metrics. The result table has one set of
 /// metric columns for all combinations.
 fn check_same_objective_metrics<'c>(mut all: impl Iterator<Item = &'c Combination>) -> Result<(), SimulationError> {
-    let metrics = |combination: &'c Combination| combination.plan.objectives.iter().map(|objective| &objective.measure);
+    let metrics =
+        |combination: &'c Combination| combination.model.objectives.iter().map(|objective| &objective.measure);
     let Some(first) = all.next() else { return Ok(()) };
     match all.find(|other| metrics(other).ne(metrics(first))) {
         Some(other) => Err(SimulationError::Question(format!(

@@ -1,11 +1,12 @@
 //! Benchmarks the user's cluster beside named architectures of it.
 
 use super::Alternatives;
-use crate::studies::{Benchmark, Source, StudyDefinition};
-use crate::{PlannedRuns, RunOptions, SimulationError};
+use crate::runs::PlannedRuns;
+use crate::studies::{Benchmark, Observer, Source, StudyDefinition};
+use crate::{RunOptions, SimulationError};
 use reports::StudyResult;
 use scenarios::{Imported, Suite};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::StudyError;
 use sim_study::years::Rate;
 
@@ -84,8 +85,8 @@ impl StudyDefinition for Study<'_> {
         self.0.work(options)
     }
 
-    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        let mut result = self.0.answer(options)?;
+    fn answer(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+        let mut result = self.0.answer(options, observer)?;
         self.1.add_to(&mut result);
         Ok(result)
     }

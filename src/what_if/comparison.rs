@@ -6,8 +6,11 @@ use crate::runs::study_alternatives;
 use crate::studies::{Completeness, Observer, Source};
 use crate::{Report, RunOptions, SimulationError};
 use reports::StudyResult;
-use reports::internal::answer::{Entry, Label, NextStep};
-use scenarios::internal::{NamedArchitecture, adds_examples};
+use reports::answer::Entry;
+use reports::results::short_answer::NextStep;
+use reports::results::study_result::label::Label;
+use scenarios::scenario::architecture::NamedArchitecture;
+use scenarios::scenario::own_cluster::adds_examples;
 use sim_eks::plan::{AwsService, Variant};
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan};
@@ -196,8 +199,8 @@ fn unpriced_s3_saving(model: &Model) -> Option<Entry> {
 /// `model` in its duration or warm-up.
 fn replace_variants(model: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), SimulationError> {
     scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut model.plan]));
-    model.base = reports::internal::UNCHANGED.to_owned();
-    *model = reports::internal::base_scenario(model.clone());
+    model.base = reports::answer::alternatives::UNCHANGED.to_owned();
+    *model = reports::diagnosis::scope::base_scenario(model.clone());
     for (name, mut other) in others {
         if other.duration != model.duration || other.warm_up != model.warm_up {
             let problem =
@@ -207,7 +210,7 @@ fn replace_variants(model: &mut Model, mut others: Vec<(String, Model)>) -> Resu
         if model.variants.iter().any(|variant| variant.name == name) {
             return Err(SimulationError::Question(format!("{name}: specified more than once")));
         }
-        other = reports::internal::base_scenario(other);
+        other = reports::diagnosis::scope::base_scenario(other);
         other.objectives.clone_from(&model.objectives);
         model.variants.push(Variant { name, plan: other.plan });
         model.variant_objects.push(other.objects);

@@ -1,10 +1,10 @@
 //! What a cluster pays for before any fault: its instances and its Fargate pods. Prices differ mostly by those.
 
-use reports::internal::answer::format_names;
-use sim_eks::internal::{fargate_size, instances};
+use reports::results::short_answer::format_names;
+use sim_eks::platform::fargate_size;
+use sim_eks::run::instances;
 use sim_eks::{Model, Run};
-use sim_kernel::SimTime;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SimTime, SortedMap};
 use sim_study::ReplicableModel;
 use std::cmp::Reverse;
 use std::sync::Arc;

@@ -277,7 +277,7 @@ pageTest("the replay opens at the variant that misses, and shows a caller with r
   assert.equal(await button(page, "default/web: down, 2 of 3 serving").count(), 1);
 });
 
-const oldRecord = renderRecord("old", gunzipSync(readFileSync(join(import.meta.dirname, "../released/records/plain.json.gz"))));
+const oldRecord = renderRecord("old", gunzipSync(readFileSync(join(import.meta.dirname, "../data/stored/records/plain.json.gz"))));
 
 pageTest("a record of an earlier version opens without a replay", oldRecord, async (page) => {
   assert.ok(await page.locator("h1").isVisible());

@@ -119,32 +119,6 @@ objectives = {{ 'node_groups.update' = '<= 20m' }}"
 }
 
 #[test]
-#[ignore = "slow"]
-fn six_pairs_of_runs_confirm_a_change_that_helps_in_each() {
-    let dir = TestDir::new();
-    dir.write(
-        "case.toml",
-        &format!(
-            "duration = '12m'\nclients = []\nfaults = [{{ kind = 'zone.cut_off', zone = 'a', at = '1m' }}]
-{THREE_NODE_GROUP}deployments = [{{ name = 'web', replicas = 6 }}]
-objectives = {{ 'workload.web.recovery' = '<= 4m' }}"
-        ),
-    );
-    let simulation = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
-    let load = |sets: &[String]| sets.iter().fold(simulation.clone(), |it, set| it.set(set)).load().ok();
-    let advisor = ekssim::studies::Advisor::new(load(&[]).expect("a valid scenario"), &load);
-    let advise = |runs| {
-        let store = ekssim::Store::default();
-        let advice = advisor.advise(&ekssim::RunOptions { runs, finished: Some(&store), ..Default::default() });
-        (advice.expect("advice").answer().sentences[0].text.clone(), store.len())
-    };
-    let (headline, runs) = advise(ekssim::StoppingRule::default());
-    let (_, runs_with_all_pairs) = advise(ekssim::StoppingRule::Exactly(18));
-    assert!(headline.contains("instead of"), "{headline}");
-    assert_eq!(runs_with_all_pairs - runs, 18 - 6);
-}
-
-#[test]
 fn services_that_go_down_get_advice_even_if_objectives_are_met() {
     let advice = AdviceJson::for_scenario(&format!(
         "{ZONE_OUTAGE}{THREE_NODE_GROUP}deployments = [{{ name = 'web', more_replicas = 'safe' }}, {{ name = 'cache', image = 'redis:7' }}]

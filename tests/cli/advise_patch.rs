@@ -1,11 +1,7 @@
 //! `ekssim advise --patch`: the files that it writes, its output, and the files that it must not modify.
 
 use crate::support::{TestDir, capture_output};
-use ekssim::studies::{Source, remedies_for};
-use scenarios::patch::Patches;
-use scenarios::{Extras, Filenames, Request, import_with_manifests};
 use std::fs;
-use std::path::PathBuf;
 
 const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\r\nkind: ClusterConfig\r\nmetadata: {name: shop, region: eu-west-1}\r\n\
     managedNodeGroups:\r\n- {name: general, desiredCapacity: 3}\r\n";
@@ -86,42 +82,4 @@ fn second_patch_replaces_an_edited_file_but_not_a_copy_or_a_rewritten_one() {
         assert_eq!(dir.read(name), text);
         fs::remove_file(dir.path().join(name)).expect("the file exists");
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn every_setting_of_every_remedy_is_patched_or_explained() {
-    let paths = ["manifests", "cluster"].map(|name| PathBuf::from(format!("scenarios/tests/patch/{name}.yaml")));
-    let (imported, manifests) =
-        import_with_manifests(&Filenames { paths: &paths, ..Filenames::default() }).expect("valid");
-    let extras = Extras { imported: Some(&imported), ..Extras::default() };
-    let traffic = ["traffic.web.rate=10/s", "traffic.api.rate=10/s"].map(str::to_owned);
-    let source = Source { extras, sets: &traffic, ..Source::default() };
-    let (mut seen, mut unexplained) = (Vec::new(), Vec::new());
-    for scenario in ["az-failure", "nodegroup-upgrade", "rollout", "spot-reclaim-wave", "scale-out-10x", "list-storm"] {
-        let Ok(model) = source.model(scenario, &[]) else { continue };
-        let request = Request { scenario, cluster: None, sets: &[], still: false };
-        for remedy in remedies_for(&model) {
-            if seen.contains(&remedy.sets) {
-                continue;
-            }
-            let patches = Patches::new(&request, extras, &manifests, &[(&remedy.name, &remedy.sets)], &model);
-            let manual: usize = patches.manual_steps.iter().map(|step| step.sets.len()).sum();
-            let is_patched = !patches.objects.is_empty() || patches.eksctl_file.is_some();
-            assert!(is_patched || manual == remedy.sets.len(), "{remedy:?} changes nothing");
-            // A setting that cannot be patched becomes a manual step for the user. Collect the steps that have only the
-            // generic fallback text. That text is used if the setting's key is unknown or the manifest could not be
-            // parsed.
-            unexplained.extend(patches.manual_steps.into_iter().filter(|step| {
-                let is_generic =
-                    ["Set ", "Remove "].iter().any(|verb| step.text.starts_with(verb)) && step.command.is_empty();
-                is_generic && !step.text.contains("not in the input") || step.text.contains("safely")
-            }));
-            // Ignore a remedy whose settings are invalid in this scenario, because `advise` would skip it.
-            unexplained.retain(|step| step.change != remedy.name || source.model(scenario, &remedy.sets).is_ok());
-            seen.push(remedy.sets);
-        }
-    }
-    assert_eq!(unexplained, []);
-    assert!(seen.len() > 30, "{} remedies", seen.len());
 }

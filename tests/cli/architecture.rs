@@ -6,34 +6,28 @@ mod module_graph;
 
 use module_graph::{SourceFile, source_files};
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The floors of `reports`, the lowest first.
 const FLOORS: [&str; 4] = ["results", "diagnosis", "answer", "formats"];
 
-/// The floors of `src`, the lowest first. `compat` wraps any part of the library, and `cli` is in the binary.
-const PROGRAM_FLOORS: [&str; 6] = ["runs", "studies", "what_if", "simulation", "compat", "cli"];
+/// The floors of `src`, the lowest first.
+const PROGRAM_FLOORS: [&str; 5] = ["runs", "studies", "what_if", "simulation", "cli"];
 
 /// The names in the library's root that every floor may use. They come from `runs` or from another crate.
-const LOWEST_EXPORTS: [&str; 9] = [
-    "PROGRAM",
-    "PlannedRuns",
-    "Report",
-    "RunOptions",
-    "RunResults",
-    "StoppingRule",
-    "Store",
-    "study_model",
-    "study_model_without_replays",
-];
+const LOWEST_EXPORTS: [&str; 6] = ["PROGRAM", "Report", "RunOptions", "StoppingRule", "Store", "study_model"];
+
+fn project() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
 
 fn files_in(folder: &str) -> Vec<SourceFile> {
-    source_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder))
+    source_files(&project().join(folder))
 }
 
 /// Returns the files of `reports` that are on a floor, each with the floor's number.
 fn files_by_floor() -> Vec<(usize, SourceFile)> {
-    let files = files_in("reports/src").into_iter().filter(|file| !["compat", "internal"].contains(&&*file.module[0]));
+    let files = files_in("reports/src").into_iter();
     let floor = |file: &SourceFile| FLOORS.iter().position(|floor| *floor == file.module[0]);
     files.map(|file| (floor(&file).unwrap_or_else(|| panic!("{:?} is on no floor", file.module)), file)).collect()
 }
@@ -51,9 +45,8 @@ fn floor_of_program_imports_only_from_those_below_it() {
         let floor = floor.unwrap_or_else(|| panic!("{:?} is on no floor", file.module));
         for path in file.imports() {
             let is_below = PROGRAM_FLOORS[..=floor].contains(&path[0]) || LOWEST_EXPORTS.contains(&path[0]);
-            // `studies` re-exports the functions of release 0.1.0, and `what_if` fails with the error of `Simulation`.
-            let is_exception = file.module == ["studies"] && path[0] == "compat"
-                || file.module[0] == "what_if" && path[0] == "SimulationError";
+            // `what_if` fails with the error of `Simulation`.
+            let is_exception = file.module[0] == "cli" || file.module[0] == "what_if" && path[0] == "SimulationError";
             if !is_below && !is_exception {
                 upward.push(format!("{} uses {}", file.module.join("::"), path.join("::")));
             }
@@ -132,7 +125,7 @@ fn reports_and_studies_read_no_stored_form_of_a_fault() {
         ["pod_kills", "node_shutdowns", "etcd_process_faults", "workload_node_stops", "node_group_deletions", "faults"];
     const TYPES: [&str; 4] = ["ChaosFault", "FaultKind", "TrafficFault", "StoredStep"];
     let mut found = Vec::new();
-    for file in ["reports/src", "src"].into_iter().flat_map(files_in).filter(|file| file.module[0] != "compat") {
+    for file in ["reports/src", "src"].into_iter().flat_map(files_in) {
         for tokens in file.tokens().windows(4) {
             let is_stored = match *tokens {
                 [_, ".", method, "("] => method == "as_change",
@@ -157,4 +150,24 @@ fn is_fault_variant(variant: &str) -> bool {
     let (faults, _) = arms.split_once("Change::EndpointAccess").expect("the first planned change");
     // Of the changes to etcd's storage, one is a planned repair.
     variant != "EtcdStorage" && faults.contains(&format!("Change::{variant} "))
+}
+
+#[test]
+fn no_code_is_hidden_or_kept_for_old_programs() {
+    let crates = ["", "reports/", "scenarios/", "scenarios/terraform/"].map(str::to_owned);
+    let of_core = ["eks", "kernel", "study", "traffic"].map(|name| format!("sim-core/{name}/"));
+    let mut found = Vec::new();
+    for folder in crates.into_iter().chain(of_core) {
+        for file in module_graph::source_files_with_root(&project().join(&folder).join("src")) {
+            for tokens in file.tokens().windows(3) {
+                if matches!(
+                    tokens,
+                    ["doc", "(", "hidden"] | ["#", "[", "deprecated"] | ["mod", "compat" | "internal", _]
+                ) {
+                    found.push(format!("{folder}src: {}: {}", file.module.join("::"), tokens.concat()));
+                }
+            }
+        }
+    }
+    assert!(found.is_empty(), "{found:#?}");
 }

@@ -52,7 +52,7 @@ fn row<'r>(result: &'r Value, list: &str, name: &str) -> &'r Value {
 #[test]
 #[ignore = "slow"]
 fn second_transformation_of_the_same_name_changes_nothing() {
-    for name in scenarios::internal::NamedArchitecture::ALL.map(|it| it.name) {
+    for name in scenarios::scenario::architecture::NamedArchitecture::ALL.map(|it| it.name) {
         let [once, twice] =
             [1, 2].map(|count| load(DATABASE, &vec![format!("architecture={name}"); count].join(" ")).expect(name));
         assert_eq!((&once.cluster, &once.deployments), (&twice.cluster, &twice.deployments), "{name}");

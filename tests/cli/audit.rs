@@ -245,7 +245,7 @@ fn replicas_on_one_node_and_in_one_zone_are_one_weakness() {
 #[test]
 #[ignore = "slow"]
 fn matrix_does_not_color_node_group_loss_as_failing_the_audit() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let second = "[[cluster.node_groups]]\nname = \"batch\"\ndesired = 1\ntaints = [\"batch=true:NoSchedule\"]\n";
     dir.write("cluster.toml", &format!("{ONE_PUBLIC_REPLICA}{second}"));
     let (_, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes --out out");

@@ -1,6 +1,6 @@
 //! Import of a real cluster's network and node groups from AWS CLI output.
 
-use scenarios::{Filenames, Imported, import, load_model_at_rest};
+use scenarios::{Filenames, Imported, import, load_at_rest};
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::plan::{AmiFamily, AwsService, NoteKind, RouteTarget};
@@ -23,7 +23,7 @@ fn to_json_texts(documents: &[Value]) -> Vec<String> {
 
 fn load(imported: &Imported, sets: &[&str]) -> Model {
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
-    load_model_at_rest(imported, &sets, None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
+    load_at_rest(imported, &sets, None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
 }
 
 /// Loads the model from the AWS CLI output in `documents`. Also asserts a round trip: `ekssim import` converts the
@@ -243,8 +243,8 @@ fn set_flag_overrides_the_imported_network() {
         ["public"; 3]
     );
     let sets = ["network.subnets.private-eu-west-1b.nat_gateway=nat-z".to_owned()];
-    let errors = load_model_at_rest(&import_files(&to_json_texts(&documents)), &sets, None)
-        .expect_err("there is no such gateway");
+    let errors =
+        load_at_rest(&import_files(&to_json_texts(&documents)), &sets, None).expect_err("there is no such gateway");
     assert!(errors.to_string().contains("nat_gateway"), "{errors}");
 }
 

@@ -27,7 +27,8 @@ const PASSING_AND_FAILING_ARCHITECTURES: [(&str, &str, &str, u32); 8] = [
 
 /// Returns whether the mean of `runs` runs meets the objective of a benchmark scenario.
 fn meets_objective(scenario: &str, architecture: &str, runs: u32) -> bool {
-    let path = PathBuf::from(format!("{}/scenarios/architectures/{architecture}.toml", env!("CARGO_MANIFEST_DIR")));
+    let path =
+        PathBuf::from(format!("{}/scenarios/architectures/{architecture}.toml", crate::support::project().display()));
     let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();
     let source = Source { extras: Extras { imported: Some(&imported), ..Extras::default() }, ..Source::default() };
     let model = source.model(scenario, &[]).unwrap();
@@ -88,7 +89,7 @@ fn unknown_suite_is_rejected() {
 #[test]
 #[ignore = "slow"]
 fn controller_handover_is_named_as_the_cause_of_lost_requests() {
-    let cluster = format!("{}/scenarios/architectures/three-zones.toml", env!("CARGO_MANIFEST_DIR"));
+    let cluster = format!("{}/scenarios/architectures/three-zones.toml", crate::support::project().display());
     let (_, shown, errors) = TestDir::new().run(&format!("run suite-2/node-upgrade -f {cluster} --replications 1"));
     assert!(shown.contains("the load balancer controller loses its leader"), "{shown}{errors}");
 }
@@ -126,7 +127,7 @@ fn image_pulls_in_the_minute_before_a_fault_are_not_billed_for_a_month() {
 
 #[test]
 fn surge_of_a_built_in_scenario_starts_from_the_peak_of_a_daily_curve() {
-    let path = PathBuf::from(format!("{}/examples/three-tier/design.toml", env!("CARGO_MANIFEST_DIR")));
+    let path = PathBuf::from(format!("{}/examples/three-tier/design.toml", crate::support::project().display()));
     let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();
     let source = Source { extras: Extras { imported: Some(&imported), ..Extras::default() }, ..Source::default() };
     for scenario in ["suite-2/peak-sold-out", "suite-2/peak-nat-lost", "suite-2/peak-allow-list"] {

@@ -4,7 +4,7 @@ mod charts;
 
 use crate::support::TestDir;
 use ekssim::{Report, Simulation};
-use reports::blast_radius::DownService;
+use reports::diagnosis::blast_radius::DownService;
 use reports::{VerdictStatus, verdict};
 use serde_json::{Value, json};
 
@@ -221,20 +221,6 @@ fn met_verdict_names_the_services_that_go_down_in_every_format() {
     for text in [stored.to_text(style), result.to_markdown(), stored.to_html()] {
         assert!(text.contains("down for"), "{text}");
     }
-}
-
-#[test]
-fn shards_contain_the_runs_for_every_failed_zone() {
-    let dir = scenario_dir(POWER_LOSS_IN_EACH_ZONE, &[deployment("cart", "cart", 1, "b")]);
-    let model = std::sync::Arc::new(simulation(&dir).load().expect("a model"));
-    let store = ekssim::Store::default();
-    let study = ekssim::RunOptions { runs: ekssim::StoppingRule::Exactly(1), threads: Some(1), ..Default::default() };
-    let work = ekssim::PlannedRuns::of_models(std::slice::from_ref(&model), &study);
-    (1..=2).for_each(|number| work.run(ekssim::Shard { number, of: 2 }, &store, &study).expect("runs"));
-    let merged = ekssim::study_model((*model).clone(), &ekssim::RunOptions { finished: Some(&store), ..study });
-    assert_eq!(store.len(), 3, "the shards left nothing to run");
-    let unsharded = simulation(&dir).replications(1).run().expect("a report");
-    assert_eq!(merged.expect("a report").to_json(), unsharded.to_json());
 }
 
 #[test]

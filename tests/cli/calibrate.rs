@@ -7,7 +7,7 @@ use crate::support::TestDir;
 use drill_files::{event, list, timestamp};
 use ekssim::Simulation;
 use serde_json::{Value, json};
-use sim_eks::internal::record_history;
+use sim_eks::recorder::record_history;
 use std::sync::Arc;
 
 /// One of three full nodes stops, and a database fails over. The replacement pod has to wait for a new node.
@@ -197,7 +197,7 @@ fn milestone_on_one_side_only_is_a_missing_mechanism() {
 
 #[test]
 fn milestones_of_a_real_control_plane_agree() {
-    let recording = format!("{}/tests/kubernetes/drills/dead-zone", env!("CARGO_MANIFEST_DIR"));
+    let recording = format!("{}/kubernetes/drills/dead-zone", env!("CARGO_MANIFEST_DIR"));
     let fault_time = std::fs::read_to_string(format!("{recording}.fault-time.txt")).expect("a recording");
     let dir = TestDir::new();
     // The recording has no cloud provider to replace an instance, and its kubelets run no readiness probes.

@@ -11,7 +11,7 @@ fn small_run_command() -> String {
 
 #[test]
 fn run_prints_a_summary_and_writes_its_files() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (code, out, err) = dir.run(&small_run_command());
     assert!(code == 0 && err.contains("\nReport  out/report.html"), "{err}");
     assert!(out.contains("A small cluster loses a zone") && out.contains("out"), "{out}");
@@ -50,7 +50,7 @@ fn second_run_overwrites_the_output_of_the_first() {
 
 #[test]
 fn missed_objective_exits_with_99_and_writes_all_files() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (code, out, _) = dir.run(&format!("run '{}' --replications 2 --out out", data("strict.toml")));
     assert_eq!(code, 99, "{out}");
     assert!(dir.path().join("out/report.html").is_file());
@@ -59,7 +59,7 @@ fn missed_objective_exits_with_99_and_writes_all_files() {
 #[test]
 #[ignore = "slow"]
 fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (code, out, err) = dir.run(&format!("run '{}' --out out", data("variants.toml")));
     assert!(code == 0 && err.contains("\nReport  out/report.html"), "{out}{err}");
     let head = out.lines().find(|line| line.starts_with("Side by side")).expect("a table of columns");
@@ -82,7 +82,7 @@ fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
 #[test]
 #[ignore = "slow"]
 fn pod_trace_run_reports_pod_startup_latency() {
-    let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/pods.csv");
+    let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/pods.csv");
     let (_, with, err) = TestDir::new().run(&format!("run az-failure --replications 1 --quiet --pods '{trace}'"));
     assert!(with.contains("pod startup p50") && with.contains("completed trace pods"), "{with}{err}");
     let (_, without, _) = TestDir::new().run("run az-failure --replications 1 --quiet");
@@ -131,7 +131,7 @@ fn json_output_equals_the_record_file() {
 fn recorded_command_reproduces_the_record() {
     let dir = TestDir::new();
     let set = "'etcd.fsync=uniform(1ms, 2ms)'";
-    dir.run(&format!("{} --set {set} --still --seed 3", small_run_command()));
+    dir.run(&format!("{} --set {set} --no-jitter --seed 3", small_run_command()));
     let record = dir.read("out/record.json");
     let json: serde_json::Value = serde_json::from_str(&record).expect("JSON");
     let command = json["command"].as_str().expect("a command").strip_prefix("ekssim ").expect("an ekssim command");
@@ -221,7 +221,7 @@ fn unrelated_files_are_not_overwritten() {
 #[test]
 #[ignore = "slow"]
 fn stored_record_renders_to_the_same_files() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (_, summary, _) = dir.run(&format!("{} --quiet", small_run_command()));
     for record in ["out", "out/record.json"] {
         let (code, out, err) = dir.run(&format!("report {record} --out again"));
@@ -269,7 +269,7 @@ fn color_is_used_only_on_terminals_or_on_request() {
 #[test]
 #[ignore = "slow"]
 fn broken_pipe_is_not_an_error() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     for line in
         [small_run_command() + " --quiet", "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()]
     {
@@ -396,5 +396,32 @@ fn every_built_in_scenario_passes_check() {
         let (_, text, _) = dir.run(&format!("scenarios {name}"));
         dir.write("own.toml", &text);
         assert_eq!(dir.run("check own.toml").0, 0, "{name}: the printed scenario is valid");
+    }
+}
+
+/// The help of `paths` and `create` documents the fields of their JSON output.
+#[test]
+fn json_of_paths_and_create_has_the_documented_fields() {
+    let dir = TestDir::new();
+    for name in ["question.toml", "cluster.yaml"] {
+        std::fs::copy(crate::support::data(&format!("stored/{name}")), dir.path().join(name)).expect("a copy");
+    }
+    for (line, fields) in [
+        (
+            "paths question.toml --format json",
+            "schema scenario cluster seed replication case moments at_s endpoint_access public private public_access_cidrs \
+             paths flow from to nodes group zone family open addresses published answering way name address decided_by \
+             opened_by round_trip_s",
+        ),
+        (
+            "create --cluster cluster.yaml --format json",
+            "schema cluster region seed creations replication ready ended_s failure tasks what state begun_s ended_s why \
+             phases listing nodes daemon_sets pods services",
+        ),
+    ] {
+        let (_, out, _) = dir.run(line);
+        for field in fields.split_whitespace() {
+            assert!(out.contains(&format!("\"{field}\":")), "{line}: {field}");
+        }
     }
 }

@@ -23,7 +23,7 @@ const EKSCTL_EXAMPLE_NAMES: [&str; 16] = [
 ];
 
 fn eksctl_example_path(name: &str) -> String {
-    format!("{}/scenarios/tests/data/eksctl/{name}.yaml", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/scenarios/tests/data/eksctl/{name}.yaml", crate::support::project().display())
 }
 
 fn cluster_config_with(groups: &str) -> String {

@@ -199,7 +199,7 @@ fn traffic_rate_is_rejected_if_its_queued_requests_would_exceed_memory() {
 
 #[test]
 fn repeated_fault_is_drawn_as_one_chart_marker() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let kills = "[[faults]]\nkind = \"pod.kill\"\ndeployment = \"web\"\nat = \"3m\"\nrepeat = 300\nevery = \"1s\"\n";
     let cluster = &ZONE_LOSS_SCENARIO[..ZONE_LOSS_SCENARIO.find("[[faults]]").expect("the scenario has faults")];
     dir.write("kills.toml", &format!("{}{kills}", cluster.replace("replicas = 12", "replicas = 1")));

@@ -128,18 +128,3 @@ fn exact_flag_is_recorded_and_accepted_by_every_simulating_command() {
         assert!(dir.run(&format!("{command} --help")).1.contains("--exact"), "{command}");
     }
 }
-
-#[test]
-#[ignore = "slow"]
-fn preview_shows_an_exceeded_limit_early_and_does_not_change_the_report() {
-    let single_replicas = ekssim::Simulation::new("az-failure").set("workload.deployments=60");
-    let model = single_replicas.set("service_limits.other=1m").load().expect("a model");
-    let options = ekssim::RunOptions::default();
-    let previews = std::cell::RefCell::new(Vec::new());
-    let on_verdict = |early: &mut ekssim::Report| {
-        previews.borrow_mut().push((reports::verdict(early).missed, early.findings.replications));
-    };
-    let report = ekssim::study_model_with_preview(model.clone(), &options, &on_verdict).expect("a report");
-    assert_eq!(previews.into_inner(), [(true, 6)]);
-    assert!(report.to_json() == ekssim::study_model(model, &options).expect("a report").to_json());
-}

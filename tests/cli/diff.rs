@@ -163,7 +163,7 @@ fn already_unhealthy_cluster_gives_an_inconclusive_verdict() {
 #[ignore = "slow"]
 fn regression_cause_is_found_among_harmless_changes_with_any_thread_count() {
     let edits = [("replicas = 3", "replicas = 1"), ("max = 9", "max = 12"), ("\"250m\"", "\"260m\"")];
-    let dir = dir_with_old_and_new_config(CLUSTER, &edits);
+    let dir = dir_with_old_and_new_config(CLUSTER, &edits).with_pages();
     let result = run_diff(&dir, &format!("old.toml new.toml {OUTAGE_OPTIONS} --threads 1"));
     let [row] = &rows_with_result(&result, "worse")[..] else { panic!("{result}") };
     assert!(row.contains("cart") && row.contains("replicas") && !row.contains("max") && !row.contains("web"), "{row}");

@@ -9,7 +9,7 @@ use crate::support::TestDir;
 use cases::Case;
 use ekssim::Simulation;
 use serde_json::Value;
-use sim_eks::internal::DownReasonKind;
+use sim_eks::record::DownReasonKind;
 
 /// Declares the tests of each reason. The match is exhaustive, so a new reason does not compile without its case.
 macro_rules! test_reasons {

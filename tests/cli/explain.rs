@@ -1,7 +1,7 @@
 //! Tests the entries of weaknesses and incidents, and the other commands that list or describe things.
 
 use crate::support::TestDir;
-use reports::internal::causes::CAUSES;
+use reports::diagnosis::cause::CAUSES;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -20,7 +20,7 @@ fn entries_of(topic: &str) -> BTreeSet<String> {
 }
 
 fn read_source(path: impl AsRef<Path>) -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("a source file")
+    fs::read_to_string(crate::support::project().join(path)).expect("a source file")
 }
 
 /// Returns the string literals of lowercase letters and hyphens that directly follow `prefix` in `source`.

@@ -5,7 +5,6 @@ use crate::manual::copy_folder;
 use crate::support::{TestDir, data};
 use ekssim::{Cause, Simulation, SimulationError, VerdictStatus};
 use serde_json::Value;
-use std::path::Path;
 use std::process::Command;
 
 const STORE: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: db}\nspec:\n  replicas: 1\n  \
@@ -15,7 +14,7 @@ const STORE: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: db}
 
 fn shop() -> TestDir {
     let dir = TestDir::new();
-    copy_folder(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/shop"), dir.path());
+    copy_folder(&crate::support::project().join("examples/shop"), dir.path());
     dir
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the input files in a subdirectory of `scenarios/tests/data`, sorted by name.
 fn input_files(directory: &str) -> Vec<PathBuf> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/tests/data").join(directory);
+    let directory = crate::support::project().join("scenarios/tests/data").join(directory);
     let entries = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
     files.retain(|path| {
@@ -33,7 +33,7 @@ fn every_eksctl_example_gives_a_result_or_an_error_with_its_location() {
     let examples = input_files("eksctl");
     assert_eq!(examples.len(), 16);
     for file in examples.into_iter().chain(input_files("eksctl/own")).take(sweep_length(4, usize::MAX)) {
-        let dir = TestDir::new();
+        let dir = TestDir::new().with_pages();
         let line = format!(
             "run az-failure --replications 1 --sensitivity off --quiet --out out --cluster '{}'",
             file.display()

@@ -19,7 +19,7 @@ const SHOWN_HASH: &str = "3c3034";
 const THREE_TIER: &str = "examples/three-tier";
 
 fn project_root() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+    crate::support::project().to_owned()
 }
 
 pub fn copy_folder(from: &Path, to: &Path) {
@@ -122,7 +122,7 @@ fn check_screens(page: &str, dir: &TestDir, count: usize, mut run: impl FnMut(&s
 /// Checks the screens of `page` in one copy of the folder `example`. Only the scripts that name `design.toml` run
 /// elsewhere, in one folder that starts empty. Returns the copy and the complete outputs.
 fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
-    let (dir, design_dir) = (TestDir::new(), TestDir::new());
+    let (dir, design_dir) = (TestDir::new().with_pages(), TestDir::new().with_pages());
     copy_folder(&project_root().join(example), dir.path());
     let outputs = check_screens(page, &dir, usize::MAX, |script| {
         run_script(if script.contains("design.toml") { &design_dir } else { &dir }, script)
@@ -142,7 +142,7 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
 #[test]
 #[ignore = "slow"]
 fn tutorial_and_readme_show_real_output() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     // Both pages end with the same `size` and `compare`, which take minutes. They run once, and only with `--include-ignored`.
     let mut known = BTreeMap::new();
     let mut run = |script: &str| known.entry(script.to_owned()).or_insert_with(|| run_script(&dir, script)).clone();

@@ -156,7 +156,8 @@ fn invalid_measurements_name_their_line_and_key() {
 #[ignore = "slow"]
 fn run_reports_the_same_fit_in_every_format_and_from_a_stored_record() {
     let dir =
-        dir_with_measurements(&[WEB_MEASUREMENTS, &SLOW_SEARCH_MEASUREMENTS.replace("no spans", "<b>no</b> spans")]);
+        dir_with_measurements(&[WEB_MEASUREMENTS, &SLOW_SEARCH_MEASUREMENTS.replace("no spans", "<b>no</b> spans")])
+            .with_pages();
     let (_, text, _) = dir.run(&format!("run shop.toml {SINGLE_RUN_OPTIONS} --sensitivity off --out out"));
     assert_eq!(parse_json(&dir.read("out/record.json"))["fit"], run_fit_check(&dir, ""));
     let page = dir.read("out/report.html");

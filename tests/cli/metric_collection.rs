@@ -1,7 +1,7 @@
 //! Commands that compare many configurations, such as `size` and `sweep`, collect fewer metrics than `ekssim run` does.
 //! These tests check that collecting fewer metrics does not change the results.
 
-use ekssim::{RunOptions, Simulation, StoppingRule, Store};
+use ekssim::Simulation;
 use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model, ModelRun};
@@ -74,16 +74,20 @@ fn each_collection_level_omits_only_its_documented_data() {
 }
 
 #[test]
-fn report_does_not_reuse_stored_runs_with_fewer_metrics() {
-    let model = Simulation::new("az-failure").set("faults.0.zone=a").load().expect("a model");
-    let (store, mut reduced) = (Store::default(), model.clone());
-    reduced.collection = Collection::MetricsWithoutApiLatency;
-    let without_store = RunOptions { runs: StoppingRule::Exactly(2), ..RunOptions::default() };
-    let with_store = RunOptions { finished: Some(&store), ..without_store };
-    let findings = |model: &Model, study| {
-        ekssim::study_model_without_replays(model.clone(), study).expect("a report").document.findings
+#[ignore = "slow"]
+fn runs_price_a_whole_day_only_if_a_cost_is_read() {
+    let design = crate::support::project().join("examples/three-tier/design.toml");
+    let model = Simulation::new("steady-state").file(design).set("duration=6m").load().expect("a model");
+    let [full, for_cost, for_latency] = [
+        Collection::Metrics,
+        Collection::for_only(["cost.month.total", "slo.mutating"]),
+        Collection::for_only(["slo.mutating"]),
+    ]
+    .map(|it| run_with_collection(&model, it));
+    let values = |record: &DetailedRecord, is_cost: bool| -> Vec<Option<f64>> {
+        record.measures.iter().filter(|it| it.name.starts_with("cost.") == is_cost).map(|it| it.value).collect()
     };
-    assert_ne!(findings(&reduced, &with_store), findings(&model, &without_store));
-    assert_eq!(findings(&model, &with_store), findings(&model, &without_store));
-    assert_eq!(store.len(), 4);
+    assert_eq!(values(&for_cost, true), values(&full, true));
+    assert_ne!(values(&for_latency, true), values(&full, true));
+    assert_eq!(values(&for_latency, false), values(&full, false));
 }

@@ -4,11 +4,10 @@ use crate::manual::copy_folder;
 use crate::short_summary::part;
 use crate::studies::parse_json;
 use crate::support::TestDir;
-use std::path::Path;
 
 pub fn shop() -> TestDir {
     let dir = TestDir::new();
-    copy_folder(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/shop"), dir.path());
+    copy_folder(&crate::support::project().join("examples/shop"), dir.path());
     dir
 }
 
@@ -104,7 +103,7 @@ fn a_drain_without_a_target_takes_a_node_of_every_group() {
 #[test]
 #[ignore = "slow"]
 fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
-    let dir = shop_that_needs_checkout();
+    let dir = shop_that_needs_checkout().with_pages();
     dir.run("audit . --no-fixes --replications 2 --out out");
     assert!(dir.read("out/summary.txt").contains("excuses"), "{}", dir.read("out/summary.txt"));
     assert!(dir.read("out/report.html").contains("(excused)"));

@@ -131,7 +131,7 @@ fn invalid_times_and_names_exit_with_2_and_suggest_valid_values() {
 #[test]
 #[ignore = "slow"]
 fn report_draws_the_vpc_and_lists_each_client_with_its_location() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (code, ..) = dir.run(&format!("run '{}' --replications 1 --out out", data("small.toml")));
     assert_eq!(code, 0);
     let page = dir.read("out/report.html");

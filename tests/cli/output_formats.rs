@@ -2,7 +2,6 @@
 
 mod caveats;
 mod recorded_objects;
-mod warnings;
 
 use crate::studies::{ZONE_LOSS_SCENARIO, parse_json, zone_loss_dir};
 use crate::support::TestDir;
@@ -40,7 +39,7 @@ fn assert_keys_match_schema(value: &Value, schema: &Value, root: &Value) {
 #[test]
 #[ignore = "slow"]
 fn missed_verdict_and_its_cause_appear_in_every_format() {
-    let dir = zone_loss_dir();
+    let dir = zone_loss_dir().with_pages();
     dir.run("run hand.toml --replications 2 --out out");
     let result = dir.read("out/result.json");
     assert!(parse_and_validate_result(&result)["verdict"] == "missed" && result.len() < 22_000, "{result}");
@@ -61,7 +60,7 @@ fn missed_verdict_and_its_cause_appear_in_every_format() {
 #[test]
 #[ignore = "slow"]
 fn stored_study_renders_again_with_escaped_names() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     dir.write(
         "hand.toml",
         &ZONE_LOSS_SCENARIO.replace("A zone is lost, and", r"=1+1 | <script>*a*</script> \u001b[31m"),
@@ -103,4 +102,23 @@ fn mutated_result_json_is_rejected_or_rendered_without_a_panic() {
         }
     }
     assert!(rendered > 100, "{rendered}");
+}
+
+#[test]
+fn no_page_leaves_out_only_the_page_and_the_charts_which_report_can_draw_later() {
+    let dir = zone_loss_dir().with_pages();
+    let has = |file: &str| dir.path().join(file).exists();
+    for (command, stored) in [("run hand.toml", "out/record.json"), ("sweep hand.toml nodes=8..10", "out/result.json")]
+    {
+        let command = format!("{command} --replications 1 --brief --out out");
+        dir.run(&command);
+        let (data, page) = (dir.read(stored), dir.read("out/report.html"));
+        let (_, answer, _) = dir.run(&format!("{command} --no-page"));
+        assert!(dir.read(stored) == data, "{command}");
+        assert!(!has("out/report.html"), "the earlier page would be stale");
+        assert_eq!(std::fs::read_dir(dir.path().join("out/plots")).expect("a directory").count(), 0);
+        assert!(answer.contains("Report  out/summary.txt"), "{answer}");
+        dir.run("report out");
+        assert!(dir.read("out/report.html") == page, "{command}");
+    }
 }

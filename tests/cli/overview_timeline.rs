@@ -36,7 +36,7 @@ fn minutes_and_seconds(seconds: u64) -> String {
 #[ignore = "slow"]
 fn overview_timeline_shows_the_times_of_a_real_run() {
     assert!(PAGE.contains(&format!("ekssim {COMMAND}")), "the page does not name the command");
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (code, _, err) = dir.run(&format!("{COMMAND} --out out"));
     assert_eq!(code, 0, "{err}");
     let record: Value = serde_json::from_str(&dir.read("out/record.json")).expect("JSON");

@@ -105,7 +105,7 @@ fn each_service_is_charted_once_and_the_most_harmed_are_unfolded() {
 #[test]
 #[ignore = "slow"]
 fn charts_of_headroom_show_the_targets() {
-    let dir = dir_with(&[WEB, TARGETS]);
+    let dir = dir_with(&[WEB, TARGETS]).with_pages();
     dir.run("headroom -f in.toml --set replications=1 --out out");
     // The curves are flat, so the page leaves them to the files.
     let charts = (1..=4).map(|number| dir.read(&format!("out/plots/picture-{number}.svg"))).collect::<String>();
@@ -118,7 +118,7 @@ fn charts_of_headroom_show_the_targets() {
 #[test]
 #[ignore = "slow"]
 fn table_of_compare_has_the_requests_instead_of_absent_harms() {
-    let dir = dir_with(&[WEB]);
+    let dir = dir_with(&[WEB]).with_pages();
     dir.run("compare zone-outage -f in.toml --try nodes=4 --replications 2 --out out");
     let page = dir.read("out/report.html");
     let answer = section(&page, "verdict");

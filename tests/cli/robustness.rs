@@ -2,10 +2,9 @@
 //! already hold other files, endless input such as `/dev/zero`, and signals at any point of a run.
 
 use crate::support::{TestDir, capture_output, data, program};
-use std::fs;
 use std::process::{Command, Stdio};
-use std::thread;
 use std::time::Duration;
+use std::{fs, thread};
 
 /// Returns whether `text` contains control characters other than the program's own color codes.
 fn has_control_characters(text: &str) -> bool {
@@ -28,7 +27,7 @@ fn malicious_scenario() -> String {
 #[test]
 #[ignore = "slow"]
 fn scenario_names_cannot_inject_escape_sequences_or_html() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     dir.write("evil.toml", &malicious_scenario());
     for line in ["check", "show", "run"] {
         let (code, out, err) = dir.run(&format!("{line} evil.toml --color always"));

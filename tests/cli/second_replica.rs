@@ -1,7 +1,7 @@
 //! A second replica of unknown software is recommended for a plain server, and is a question if it may keep sessions.
 
 use crate::support::TestDir;
-use scenarios::internal::ReplicaSafety;
+use scenarios::replica_safety::ReplicaSafety;
 use sim_eks::spec::ServiceGraph;
 
 const MANIFESTS: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  replicas: 1\n  \

@@ -130,7 +130,7 @@ fn sensitivity_check_places_an_assumed_nat_gateway_in_the_failed_zone() {
 #[test]
 #[ignore = "slow"]
 fn full_analysis_tests_every_assumption_and_draws_a_tornado_chart() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     dir.write("s.toml", &rollout_scenario("alb", "15s").replace("\"6m\"", "\"2m\""));
     let (_, result) = run(&dir, "--replications 2 --sensitivity full");
     let assumptions = result["sensitivity"]["assumptions"].as_array().expect("assumptions");

@@ -20,7 +20,7 @@ fn assert_rejected(dir: &TestDir, line: &str, message: &str) {
 #[test]
 #[ignore = "slow"]
 fn merged_shards_match_a_single_process_after_a_missing_shard_is_rerun() {
-    let dir = zone_loss_dir();
+    let dir = zone_loss_dir().with_pages();
     let study = "sweep hand.toml nodes=8..9 --replications 8";
     run(&dir, &format!("{study} --out one --threads 3"));
     for number in 1..=16 {

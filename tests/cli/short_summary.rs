@@ -104,7 +104,7 @@ pub(crate) fn terminal_output(dir: &TestDir, columns: usize, arguments: &str) ->
 #[test]
 #[ignore = "slow"]
 fn terminal_gets_the_short_summary_and_a_pipe_the_details() {
-    let dir = scenario_dir();
+    let dir = scenario_dir().with_pages();
     let short = run_in_terminal(&dir, 100, RUN_COMMAND);
     assert_layout(&short, 100);
     assert!(short.starts_with("MISSED  ") && short.contains("Report  out/report.html"), "{short}");
@@ -130,7 +130,7 @@ fn brief_conflicts_with_verbose_and_other_formats_before_anything_runs() {
 #[test]
 #[ignore = "slow"]
 fn stored_sweep_has_the_same_short_summary_and_verbosity_does_not_change_its_result() {
-    let dir = scenario_dir();
+    let dir = scenario_dir().with_pages();
     let sweep = "sweep zone.toml nodes=3,6 --replications 1 --out out";
     let (_, short, err) = dir.run(&format!("{sweep} --brief"));
     assert_layout(&short, 100);

@@ -2,10 +2,7 @@
 
 use crate::studies::parse_json;
 use crate::support::TestDir;
-use ekssim::studies::{Candidate, Combination, Size, StudyDefinition, StudyResult};
-use ekssim::{RunOptions, StoppingRule, Store};
 use serde_json::Value;
-use std::sync::Arc;
 
 /// A short zone outage scenario. The expected sizes follow from these numbers: an m5.large has 1,780m of CPU available
 /// for pods, an m5.xlarge has 3,770m, and CoreDNS has two pods that request 100m each.
@@ -55,7 +52,7 @@ fn run_size_on_cluster(cluster: &str, workloads: &str, options: &str) -> SizeRes
     dir.write("cluster.yaml", cluster);
     dir.write("apps.toml", workloads);
     let line =
-        format!("size outage.toml -f cluster.yaml -f apps.toml --still --replications 2 --format json {options}");
+        format!("size outage.toml -f cluster.yaml -f apps.toml --no-jitter --replications 2 --format json {options}");
     let (code, out, errors) = dir.run(&line);
     assert!(!out.is_empty(), "{errors}");
     SizeResult { exit_code: code, json: parse_json(&out) }
@@ -411,8 +408,8 @@ fn node_groups_from_a_kubectl_dump_are_resized_by_name() {
     dir.write("outage.toml", ZONE_OUTAGE_SCENARIO);
     dir.write("nodes.json", &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": nodes}).to_string());
     dir.write("apps.toml", &format!("deployments = [{}]", web_deployment(3, "1", "")));
-    let (code, out, _) =
-        dir.run("size outage.toml -f nodes.json -f apps.toml --group general --still --replications 2 --format json");
+    let (code, out, _) = dir
+        .run("size outage.toml -f nodes.json -f apps.toml --group general --no-jitter --replications 2 --format json");
     SizeResult { exit_code: code, json: parse_json(&out) }
         .assert_value("/best/nodes", 4)
         .assert_summary_contains("3 × m5.large misses: adds the weakness no-spare-capacity")
@@ -544,103 +541,6 @@ fn growth_beyond_the_hpa_maximum_is_flagged_on_the_second_line() {
         "{}",
         sized.summary_line(1)
     );
-}
-
-#[test]
-fn library_api_chooses_among_given_candidates() {
-    let dir = crate::studies::zone_loss_dir();
-    let scenario = dir.path().join("hand.toml");
-    let candidate = |nodes: u32| {
-        let sets = vec![format!("nodes={nodes}")];
-        let request =
-            scenarios::Request { scenario: &scenario.to_string_lossy(), cluster: None, sets: &sets, still: true };
-        let plan = Arc::new(scenarios::load(&request).expect("a valid scenario"));
-        let settings = vec![("nodes".to_owned(), nodes.to_string())];
-        let combination = Combination { name: format!("{nodes} nodes"), settings, plan };
-        Candidate { combination, nodes, instance_type: "m5.large".to_owned(), sets, changes: Vec::new() }
-    };
-    let size = Size { title: "By hand".to_owned(), candidates: [10, 8, 9].map(candidate).into(), notes: Vec::new() };
-    let result =
-        size.answer(&RunOptions { runs: StoppingRule::Exactly(2), ..RunOptions::default() }).expect("a study result");
-    assert_eq!(result.named["best"]["nodes"], 9);
-}
-
-/// Returns a size whose recovery from a zone outage has a target of its own. The targets stand in for the effects of
-/// size.
-fn candidate_with_target(nodes: u32, target_s: f64) -> Candidate {
-    let dir = TestDir::new();
-    dir.write(
-        "case.toml",
-        &format!(
-            "duration = '15m'\nclients = []\nfaults = [{{ kind = 'zone.power_loss', zone = 'a', at = '1m' }}]
-objectives = {{ 'workload.recovery' = '<= {target_s:.3}s' }}
-deployments = [{{ name = 'web', replicas = 6, toleration_seconds = 100 }}]
-cluster = {{ region = 'eu-west-1', node_groups = [{{ name = 'example', desired = {nodes} }}] }}"
-        ),
-    );
-    let path = dir.path().join("case.toml");
-    let request = scenarios::Request { scenario: &path.to_string_lossy(), cluster: None, sets: &[], still: false };
-    let plan = Arc::new(scenarios::load(&request).expect("a valid scenario"));
-    let combination = Combination { name: format!("{nodes} nodes"), settings: Vec::new(), plan };
-    Candidate { combination, nodes, instance_type: "m5.large".to_owned(), sets: Vec::new(), changes: Vec::new() }
-}
-
-/// Chooses among sizes, each given as its nodes and its target. Also returns the number of runs that this simulates.
-fn choose_among(sizes: &[(u32, f64)], runs: StoppingRule) -> (StudyResult, usize) {
-    let candidates = sizes.iter().map(|&(nodes, target_s)| candidate_with_target(nodes, target_s)).collect();
-    let (size, store) = (Size { title: String::new(), candidates, notes: Vec::new() }, Store::default());
-    let result = size.answer(&RunOptions { runs, finished: Some(&store), ..RunOptions::default() });
-    (result.expect("a study result"), store.len())
-}
-
-/// Returns the recovery times of the first 18 runs with three nodes.
-fn recovery_times_of_three_nodes() -> Vec<f64> {
-    let model = sim_eks::Model::from(sim_eks::Plan::clone(&candidate_with_target(3, 780.0).combination.plan));
-    let options = RunOptions { runs: StoppingRule::Exactly(18), ..RunOptions::default() };
-    let report = ekssim::study_model_without_replays(model, &options).expect("a report");
-    let column = report.findings.total.iter().position(|it| it.name == "workload.recovery").expect("the metric");
-    report.findings.runs.iter().map(|run| run.values[column].expect("a recovery time")).collect()
-}
-
-#[test]
-#[ignore = "slow"]
-fn target_is_judged_on_its_mean_only_if_every_larger_size_often_misses_it() {
-    // The smallest size misses the target in a few runs, the largest in all, and the one between them in none.
-    let choose = |sizes: &[(u32, f64)]| choose_among(sizes, StoppingRule::Exactly(18)).0;
-    assert_eq!(choose(&[(3, 340.0), (4, 780.0), (5, 100.0)]).named["best"]["nodes"], 4);
-    let result = choose(&[(3, 340.0), (5, 100.0)]);
-    assert_eq!(result.named["best"]["nodes"], 3);
-    assert!(result.sentences[1].text.contains("so it is judged only on its mean"), "{:?}", result.sentences);
-}
-
-#[test]
-#[ignore = "slow"]
-fn size_with_too_many_failing_runs_is_rejected_before_its_batch_ends() {
-    let mut first_ten = recovery_times_of_three_nodes()[..10].to_vec();
-    first_ten.sort_by(f64::total_cmp);
-    let missed_twice = first_ten[7].midpoint(first_ten[8]);
-    let (result, runs) = choose_among(&[(3, missed_twice), (4, 780.0), (5, 780.0)], StoppingRule::default());
-    assert_eq!(result.named["best"]["nodes"], 4);
-    assert!(result.rows[0].why.as_ref().is_some_and(|why| why.contains("9 runs of 10")), "{:?}", result.rows[0]);
-    // For reference, count the runs when the smallest size is accepted after its first full batch.
-    let (_, runs_without_smallest) = choose_among(&[(4, 780.0), (5, 780.0)], StoppingRule::default());
-    assert!(runs - runs_without_smallest <= 18 + 10, "18 runs up to the fault, and 10 whole runs: {runs}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn borderline_size_is_left_open_if_the_next_size_works() {
-    let mut times = recovery_times_of_three_nodes();
-    times.sort_by(f64::total_cmp);
-    let sizes = [(3, times[16].midpoint(times[17])), (4, 780.0)];
-    let (result, runs) = choose_among(&sizes, StoppingRule::default());
-    assert_eq!(result.named["best"]["nodes"], 4);
-    let says_so = |text: &str| text.contains("after 18 runs: 3 nodes, which might be enough");
-    assert!(result.sentences.iter().any(|sentence| says_so(&sentence.text)), "{:?}", result.sentences);
-
-    let (decided, more_runs) = choose_among(&sizes, StoppingRule::UntilDecided { limit: Some(288) });
-    assert_ne!(decided.rows[0].outcome, Some(reports::VerdictStatus::Open));
-    assert!(more_runs > runs, "{more_runs} runs to decide it, and {runs} to step past it");
 }
 
 #[test]

@@ -87,7 +87,7 @@ fn more_load_needs_more_nodes_and_instance_types_are_chosen_by_price() {
 #[ignore = "slow"]
 fn sweep_reports_the_threshold_and_its_cause() {
     let dir = zone_loss_dir();
-    let (code, out, _) = dir.run("sweep hand.toml nodes=7..10 --replications 3 --measure nodes.replaced");
+    let (code, out, _) = dir.run("sweep hand.toml nodes=7..10 --replications 3 --metric nodes.replaced");
     assert_eq!(code, 0);
     let first = out.split("\n\n").next().unwrap_or_default().replace('\n', " ");
     assert!(
@@ -105,7 +105,7 @@ fn sweep_reports_the_threshold_and_its_cause() {
 fn sweep_over_node_counts_does_not_resize_the_example_workload() {
     let dir = TestDir::new();
     let sweep = "sweep az-failure nodes=2,6 network.nat=Single --set faults=null --set duration=11m";
-    let found = run_study(&dir, &format!("{sweep} --measure pods.pending.end --replications 1"));
+    let found = run_study(&dir, &format!("{sweep} --metric pods.pending.end --replications 1"));
     let columns = found["columns"].as_array().expect("columns");
     let column = columns.iter().position(|column| column["name"] == "pods.pending.end").expect("its column");
     let pending = |row: usize| found["rows"][row]["cells"][column]["value"].as_f64().expect("a number");
@@ -120,14 +120,14 @@ fn yearly_downtime_is_the_sum_of_its_incidents() {
         let none = "--rate no-new-nodes=0 --rate zone-cut-off=0 --rate zone-lost=0";
         run_study(
             &dir,
-            &format!("availability -f hand.toml --measure workload.web.availability --replications 1 {none} {line}"),
+            &format!("availability -f hand.toml --metric workload.web.availability --replications 1 {none} {line}"),
         )
     };
     let number = |value: &Value| value.as_f64().expect("a number");
     let never = year("--rate node-lost=0");
     assert_eq!([&never["chance"]["value"], &never["bad_year_minutes"]].map(number), [1.0, 0.0]);
     // A node failure takes down 2 of the 12 pods for 2 to 10 minutes.
-    let often = year("--rate node-lost=600 --keep 99.99%");
+    let often = year("--rate node-lost=600 --target 99.99%");
     assert!((200.0..1_000.0).contains(&number(&often["minutes_a_year"]["value"])), "{often}");
     assert!(often["rows"][0]["name"] == "node-lost" && number(&often["chance"]["value"]) < 0.001, "{often}");
     // With three nodes, half of the pods are always unschedulable. That counts as half a year of downtime per year,
@@ -187,7 +187,8 @@ fn yearly_downtime_says_what_its_metric_leaves_out() {
 fn service_without_endpoints_counts_as_failed_in_proportion_to_its_replicas() {
     // The 12 `web` pods are too large for any node, and only the 2 CoreDNS pods run. The metric weights each workload
     // by its desired replicas, so 12/14 of the connections fail.
-    let sweep = "sweep incidents/none -f hand.toml deployments.web.cpu=3 --measure workload.connections.failed --replications 1";
+    let sweep =
+        "sweep incidents/none -f hand.toml deployments.web.cpu=3 --metric workload.connections.failed --replications 1";
     let failed = run_study(&zone_loss_dir(), sweep)["rows"][0]["cells"][2]["value"].as_f64();
     assert!(failed.is_some_and(|failed| (failed - 12.0 / 14.0).abs() < 1e-9), "{failed:?}");
 }
@@ -275,10 +276,10 @@ fn invalid_ranges_and_names_are_rejected_before_anything_runs() {
             "expected at most 1000 combinations, found 1200",
         ),
         ("availability --rate comet=1", "unknown incident; expected one of zone-lost"),
-        ("availability --measure workload.recovery", "or an availability metric"),
-        ("availability --keep 0.9995", "a percentage from 50 to 100"),
+        ("availability --metric workload.recovery", "or an availability metric"),
+        ("availability --target 0.9995", "a percentage from 50 to 100"),
         ("calibrate hand.toml soon", "workload.recovery: expected a value in the metric's unit"),
-        ("sweep hand.toml nodes=1..3 --measure nodes.peek", "did you mean nodes.peak"),
+        ("sweep hand.toml nodes=1..3 --metric nodes.peek", "did you mean nodes.peak"),
         ("sweep hand.toml nodes=1..3 nodes=4", "nodes: specified more than once"),
         ("benchmark hand.toml -f hand.toml", "would replace every architecture"),
         ("benchmark nowhere.yaml", "nowhere.yaml"),

@@ -7,23 +7,28 @@ use tempfile::TempDir;
 
 /// Returns the program to test. `EKSSIM_PROGRAM` may give the absolute path of a faster build of the same source.
 pub fn program() -> PathBuf {
-    std::env::var_os("EKSSIM_PROGRAM").map_or_else(|| env!("CARGO_BIN_EXE_ekssim").into(), PathBuf::from)
+    std::env::var_os("EKSSIM_PROGRAM").map_or_else(|| env!("CARGO_BIN_EXE_ekssim-under-test").into(), PathBuf::from)
 }
 
 /// A temporary working directory in which one test runs the program.
-pub struct TestDir(TempDir);
-
-/// An alias of [`TestDir`]. The compatibility tests in `tests/released` use the type under this name, and those tests
-/// must not be edited.
-pub type Place = TestDir;
+pub struct TestDir {
+    directory: TempDir,
+    draws_pages: bool,
+}
 
 impl TestDir {
-    pub fn new() -> Place {
-        TestDir(tempfile::tempdir().expect("a temporary directory"))
+    /// Its commands write no `report.html` and no charts.
+    pub fn new() -> TestDir {
+        TestDir { directory: tempfile::tempdir().expect("a temporary directory"), draws_pages: false }
+    }
+
+    /// Lets later commands write pages and charts, as they do for users.
+    pub fn with_pages(self) -> TestDir {
+        TestDir { draws_pages: true, ..self }
     }
 
     pub fn path(&self) -> &Path {
-        self.0.path()
+        self.directory.path()
     }
 
     /// Returns an `ekssim` command with the arguments in `line`. The command runs in this directory, and does not
@@ -31,6 +36,7 @@ impl TestDir {
     pub fn ekssim(&self, line: &str) -> Command {
         let mut command = Command::new(program());
         command.current_dir(self.path()).args(split_arguments(line));
+        command.env("EKSSIM_NO_PAGE", (!self.draws_pages).to_string());
         for variable in ["NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE"] {
             command.env_remove(variable);
         }
@@ -70,9 +76,14 @@ pub fn capture_output(mut command: Command) -> (i32, String, String) {
     (output.status.code().expect("an exit code"), out, err)
 }
 
+/// Returns the root of the repository.
+pub fn project() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("`tests` is in the repository")
+}
+
 /// Returns the path of a file in `tests/data`.
 pub fn data(file: &str) -> String {
-    format!("{}/tests/data/{file}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/data/{file}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Splits a command line at whitespace, except inside single quotes.

@@ -68,7 +68,7 @@ fn reference_uses_standard_terms() {
 
 #[test]
 fn built_in_scenarios_use_standard_terms() {
-    let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/library")).expect("a directory");
+    let files = fs::read_dir(crate::support::project().join("scenarios/library")).expect("a directory");
     let paths = files.map(|file| file.expect("an entry").path());
     assert_uses_standard_terms(
         paths.map(|path| (path.display().to_string(), fs::read_to_string(path).expect("a text file"))),
@@ -78,7 +78,7 @@ fn built_in_scenarios_use_standard_terms() {
 #[test]
 #[ignore = "slow"]
 fn reports_use_standard_terms() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     for scenario in ["az-failure", "private-endpoint-lockout", "etcd-full", "rollout"] {
         let summary = command_and_output(&dir, format!("run {scenario} --replications 1 --out out"));
         let brief = command_and_output(&dir, "report out --brief".to_owned());
@@ -89,7 +89,7 @@ fn reports_use_standard_terms() {
 
 #[test]
 fn manual_uses_standard_terms() {
-    let project = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let project = crate::support::project();
     let folders = ["", "docs", "docs/guides", "docs/model", "docs/reference"];
     let entries = folders.map(|folder| fs::read_dir(project.join(folder)).expect("a directory"));
     let paths = entries.into_iter().flatten().map(|file| file.expect("an entry").path());

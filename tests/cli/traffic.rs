@@ -29,7 +29,8 @@ fn load(scenario: &str, files: &[PathBuf], sets: &str) -> Result<Plan, String> {
         || scenarios::import(&Filenames { paths: files, ..Filenames::default() }).expect("the files can be read");
     let imported = (!files.is_empty()).then(import);
     let request = Request { scenario, cluster: None, sets: &sets, still: false };
-    scenarios::load_with(&request, Extras { imported: imported.as_ref(), ..Extras::default() })
+    scenarios::load_model(&request, Extras { imported: imported.as_ref(), ..Extras::default() })
+        .map(|model| model.plan)
         .map_err(|it| it.to_string())
 }
 

@@ -1,7 +1,6 @@
 //! Finds the imports between the modules of a crate. Test crates include this file with `#[path]`.
 //!
-//! An import is any path that starts with `crate::` or `super::`. Test code and the crate root are excluded. The imports
-//! of the `compat` module are excluded too, because that module only re-exports items under their older public paths.
+//! An import is any path that starts with `crate::` or `super::`. Test code and the crate root are excluded.
 
 #![allow(dead_code)] // Each test crate uses a part.
 
@@ -22,8 +21,7 @@ pub fn cycles(src: &Path) -> Vec<Vec<String>> {
     let mut graph = Graph::new();
     for file in source_files(src) {
         let imports = graph.entry(file.module[0].clone()).or_default();
-        imports
-            .extend(file.imports().into_iter().filter(|_| file.module[0] != "compat").map(|path| path[0].to_owned()));
+        imports.extend(file.imports().into_iter().map(|path| path[0].to_owned()));
     }
     assert!(graph.len() > 1, "{} has no modules", src.display());
     for (module, imports) in &graph {
@@ -57,6 +55,14 @@ impl SourceFile {
 pub fn source_files(src: &Path) -> Vec<SourceFile> {
     let mut files = Vec::new();
     add_folder(src, &[], &mut files);
+    files
+}
+
+/// Returns the files in the folder `src`, with the crate root.
+pub fn source_files_with_root(src: &Path) -> Vec<SourceFile> {
+    let mut files = source_files(src);
+    let code = fs::read_to_string(src.join("lib.rs")).expect("a readable crate root");
+    files.push(SourceFile { module: Vec::new(), code });
     files
 }
 

@@ -6,7 +6,7 @@ mod comparison;
 mod cost_charts;
 pub(crate) mod grid;
 mod side_by_side;
-pub(crate) mod sweep_table;
+pub mod sweep_table;
 
 pub(crate) use choice::SAME_HARM_FACTOR;
 pub use choice::{Choice, Contender, SAME_PRICE_FACTOR, gain_for_users, is_clearly_worse};

@@ -3,29 +3,17 @@
 
 use crate::answer::Entry;
 use crate::diagnosis::Report;
-use crate::diagnosis::blast_radius::format_outage_duration;
-use crate::diagnosis::blast_radius::{BlastRadius, DownService};
+use crate::diagnosis::blast_radius::{BlastRadius, DownService, format_outage_duration};
+use crate::results::VariantFindings;
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
-use crate::results::{Sentence, VariantFindings};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use std::collections::BTreeSet;
 
 /// The maximum number of services or variants that the sentence lists by name.
 const LISTED_NAMES_MAX: usize = 3;
 
 impl BlastRadius {
-    /// Lists up to `limit` services that go down, with their downtimes: `shop/db (31m), shop/web (6m20s, chance 28 %)
-    /// and 2 more`. Returns an empty string if none goes down.
-    pub fn names(&self, limit: usize) -> String {
-        short_list(self.down.iter().map(format_service_with_downtime), limit, ListStyle::Commas)
-    }
-
-    /// Returns a sentence on the services that go down completely; `None` if none does.
-    pub fn sentence(&self) -> Option<Sentence> {
-        self.entry()?.sentence()
-    }
-
     pub(crate) fn entry(&self) -> Option<Entry> {
         let (never, down): (Vec<&DownService>, Vec<_>) = self.down.iter().partition(|service| service.never_served);
         let (brief, down): (Vec<&DownService>, Vec<_>) = down.into_iter().partition(|service| service.is_brief());

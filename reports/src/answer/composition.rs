@@ -7,8 +7,8 @@ use crate::results::VerdictStatus;
 use crate::results::sentence_format::{capitalized, format_sentence, uncapitalized};
 use crate::results::short_answer::{Action, Place, Problem, ShortAnswer, Table, Topic};
 use serde::Serialize;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::CompactSort;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::CompactSort;
 
 /// The most causes that an answer explains, each with its remedy. It names as many more.
 const EXPLAINED_PROBLEMS_MAX: usize = 3;

@@ -7,7 +7,7 @@ use crate::results::{Cell, RunResults, summary};
 use sim_eks::Plan;
 use sim_eks::plan::Support;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
 /// The maximum number of cost items that the summary names.

@@ -3,7 +3,8 @@
 use super::Entry;
 use super::headline::clause;
 use crate::diagnosis::experiment::{CauseTrial, Effect, Experiment, Suspect};
-use crate::diagnosis::{Cause, Diagnosis, RankedCause, Report, verdict::verdict};
+use crate::diagnosis::verdict::verdict;
+use crate::diagnosis::{Cause, Diagnosis, RankedCause, Report};
 use crate::results::numbers::show;
 use crate::results::short_answer::Place;
 use crate::results::study_result::label::Label;

@@ -8,7 +8,7 @@ mod effects;
 mod explanation;
 mod fix;
 pub(crate) mod focus;
-pub(crate) mod limits;
+pub mod limits;
 mod uncovered;
 mod zones;
 
@@ -22,8 +22,7 @@ use crate::diagnosis::verdict::{self, verdict};
 use crate::diagnosis::{Judgement, Report};
 use crate::results::numbers::format_estimate;
 use crate::results::{Sentence, VerdictStatus, summary};
-use sim_eks::internal::HarmKind;
-use sim_eks::record::{EventKind, SERVICES_OVER_LIMIT};
+use sim_eks::record::{EventKind, HarmKind, SERVICES_OVER_LIMIT};
 use sim_study::Objective;
 
 impl Report {

@@ -11,11 +11,10 @@ use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use crate::results::{Row, StudyResult, VerdictStatus};
 use serde::Deserialize;
-use sim_eks::internal::{DiagnosticKind, NoteTopic};
-use sim_eks::objects::Defect;
+use sim_eks::objects::{Defect, DiagnosticKind};
 use sim_eks::record::LimitDoubt;
-use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_eks::spec::{NoteTopic, Spec};
+use sim_kernel::SortedSet;
 use sim_study::Unit;
 
 /// The key of the scope in `result.json`.
@@ -250,7 +249,6 @@ impl StudyResult {
     }
 
     /// Stores the verdict of the answer, and adds the reasons of `judged` and the warnings about the runs.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_reasons(mut self, judged: &Judged, warnings: &[RunWarning]) -> StudyResult {
         let (mut scope, mut verdict) = (self.scope(), None);
@@ -274,7 +272,6 @@ impl StudyResult {
     }
 
     /// Adds what only some rows have to the stored scope.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_scope_of_rows(mut self, rows: &[Judged]) -> StudyResult {
         let mut scope = self.scope();
@@ -285,7 +282,6 @@ impl StudyResult {
     }
 
     /// Describes the clusters of a result, and says what they were read from.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_clusters(mut self, specs: &[Spec<'_>]) -> StudyResult {
         let mut scope = self.scope();

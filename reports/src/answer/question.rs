@@ -2,9 +2,9 @@
 
 use super::Entry;
 use super::headline::set_flags;
+use crate::results::Question;
 use crate::results::short_answer::Topic;
 use crate::results::study_result::label::Label;
-use crate::results::{Question, Sentence};
 
 /// The most `--set` flags that the sentence of a question lists.
 const LISTED_SETTINGS_MAX: usize = 4;
@@ -13,13 +13,7 @@ const LISTED_SETTINGS_MAX: usize = 4;
 pub const NOT_ENOUGH: &str = "in the runs with it, the weakness did as much harm as before";
 
 impl Question {
-    /// Returns the question as a sentence. The condition comes first, so that no summary shows the change without it.
-    pub fn sentence(&self) -> Sentence {
-        Label::Question.sentence(self.describe())
-    }
-
     /// Returns the question as an entry of an answer.
-    #[doc(hidden)]
     pub fn entry(&self) -> Entry {
         match self.summary.as_str() {
             _ if self.has_not_helped() => {
@@ -32,7 +26,6 @@ impl Question {
     }
 
     /// Returns whether the runs with the change had as much harm as those without it.
-    #[doc(hidden)]
     pub fn has_not_helped(&self) -> bool {
         self.check_first.first().is_some_and(|objection| objection == NOT_ENOUGH)
     }

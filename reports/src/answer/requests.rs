@@ -6,7 +6,7 @@
 
 pub(crate) mod api_harm;
 pub(crate) mod audience;
-pub(crate) mod comparison;
+pub mod comparison;
 mod row;
 mod table;
 
@@ -22,7 +22,7 @@ use sim_eks::Plan;
 use sim_eks::api_op::ClientClass;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::plan::ClientLocation;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
 /// The time down from which a client matters as much as one with an objective. The value is an assumption.

@@ -3,7 +3,7 @@
 mod causes;
 mod lead;
 mod paths;
-pub(crate) mod remedies;
+pub mod remedies;
 mod services;
 mod unjudged_outages;
 mod variants;
@@ -92,7 +92,6 @@ impl Report {
     }
 
     /// Adds the verdict of this run and its cause to the answer of a study that tried to improve on it.
-    #[doc(hidden)]
     pub fn add_as_baseline(&self, answer: &mut Answer, repeated: &[RunWarning]) {
         let (today, first) = (self.short_answer(), self.headline().swap_remove(0));
         let state = Label::CurrentState

@@ -11,7 +11,7 @@ use crate::results::short_answer::Topic;
 use crate::results::study_result::label::Label;
 use crate::results::summary::{count_with_noun, shell_quote};
 use crate::results::{Sentence, VerdictStatus};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_kernel::Distribution;
 use sim_study::Unit;
 

@@ -76,7 +76,6 @@ impl StudyResult {
     }
 
     /// Stores an answer.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_answer(mut self, answer: Answer) -> StudyResult {
         self.store(answer);
@@ -84,7 +83,6 @@ impl StudyResult {
     }
 
     /// Changes the stored answer.
-    #[doc(hidden)]
     pub fn edit_answer(&mut self, change: impl FnOnce(&mut Answer)) {
         let mut answer = Answer { screen: self.short_answer(), account: std::mem::take(&mut self.sentences) };
         change(&mut answer);
@@ -98,7 +96,6 @@ impl StudyResult {
     }
 
     /// Stores an answer whose first screen has the first `count` tables.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_answer_and_tables(self, mut answer: Answer, count: usize) -> StudyResult {
         self.add_tables(&mut answer.screen, count);

@@ -6,7 +6,7 @@ use crate::results::numbers::{MISSING_VALUE, show};
 use crate::results::text::harmless;
 use crate::results::text_table::TextTable;
 use crate::results::{RunResults, summary};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 
 /// The columns of the request table. Each entry holds the suffix of a metric name and the column heading.

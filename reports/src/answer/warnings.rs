@@ -4,23 +4,21 @@
 mod relevance;
 
 use crate::answer::{Answer, Entry};
-use crate::diagnosis::Report;
-use crate::diagnosis::RunWarning;
 use crate::diagnosis::fit::Fit;
 use crate::diagnosis::judge::{Judged, LOCKED_OUT, Reason};
 use crate::diagnosis::run_warnings::is_same_warning;
 use crate::diagnosis::scope::Gap;
+use crate::diagnosis::{Report, RunWarning};
 use crate::results::short_answer::{Place, Topic, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
-use sim_eks::internal::{DiagnosticKind, NoteTopic, TrafficGuess};
-use sim_eks::objects::Defect;
+use sim_eks::objects::{Defect, DiagnosticKind};
 use sim_eks::plan::{Note, NoteKind};
-use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
+use sim_eks::spec::{NoteTopic, Spec, TrafficGuess};
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -280,7 +278,6 @@ impl Report {
 
 impl StudyResult {
     /// Like [`StudyResult::with_clusters`], and adds the warnings about their input that the reasons do not state.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_input_warnings(mut self, specs: &[Spec<'_>]) -> StudyResult {
         let warnings = distinct_warnings(specs, true);

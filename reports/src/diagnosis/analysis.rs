@@ -39,7 +39,6 @@ pub use averaging::Diagnoses;
 pub use part::{Part, Subject};
 pub use ranking::RankedCause;
 pub(crate) use rendering::mean_duration_s;
-#[doc(hidden)]
 pub use services::{OutageDiagnosis, diagnose_outages};
 pub(crate) use services::{diagnosis_of_service, explain_service_downtime, label_service_downtime};
 pub use stage::Stage;
@@ -48,16 +47,15 @@ use crate::diagnosis::Verdict;
 use crate::diagnosis::experiment::Experiment;
 use crate::diagnosis::verdict::limits::RECOVERY;
 use serde::{Deserialize, Serialize};
-use sim_eks::internal::HarmKind;
 use sim_eks::record::{
-    DOWNTIME, DetailedRecord, SERVICE_DOWNTIME, SERVICE_RECOVERY, SYNTHETIC_LOSS, is_about_service_graph,
+    DOWNTIME, DetailedRecord, HarmKind, SERVICE_DOWNTIME, SERVICE_RECOVERY, SYNTHETIC_LOSS, is_about_service_graph,
     is_about_service_time_lost,
 };
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Findings;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The maximum number of metrics that are diagnosed in a run without objectives.
 const DEFAULT_DIAGNOSED_METRICS_MAX: usize = 4;
@@ -89,8 +87,7 @@ pub struct Diagnosis {
     /// worse.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remark: Option<String>,
-    /// What paired runs show about the causes, if any were made. Not part of the API.
-    #[doc(hidden)]
+    /// What paired runs show about the causes, if any were made.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub experiment: Option<Experiment>,
 }
@@ -140,12 +137,6 @@ impl Diagnosis {
             all.add(index, Vec::from_iter(Diagnosis::of_metric(model, record, metric)));
         }
         all.mean().pop()
-    }
-
-    /// Returns one diagnosis for each metric that has an objective, averaged over `records`.
-    pub fn of_objectives(model: &Model, records: &[DetailedRecord]) -> Vec<Diagnosis> {
-        let metrics: BTreeSet<&str> = model.objectives.iter().map(|objective| objective.measure.as_str()).collect();
-        metrics.into_iter().filter_map(|metric| Diagnosis::of_records(model, records, metric)).collect()
     }
 
     /// Finds the diagnosis of `metric` in `diagnoses`.

@@ -21,7 +21,7 @@ use impacts::{AffectedRuns, OutageTotals};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::objects::MonitoredService;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The largest factor by which a run's downtime may fall below the service's longest downtime and still count toward
@@ -187,13 +187,13 @@ impl BlastRadius {
 
     /// Returns whether no service or dependency was affected. Also returns true for results that an earlier ekssim
     /// version saved without outage data.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.down.is_empty() && self.degraded.is_empty() && self.dependencies.is_empty()
     }
 }
 
 /// Returns whether an outage is long enough to be averaged with a service's longest outage.
-pub(crate) fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
+pub fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
     downtime_s * COMPARABLE_DOWNTIME_RATIO_MAX >= longest_s
 }
 
@@ -283,7 +283,6 @@ fn affected_dependencies<'a>(model: &'a Model, zones: &'a [ZoneRuns<'_>]) -> imp
 
 impl BlastRadius {
     /// Returns the warning that the misses rest on [`BlastRadius::assumed_replicas`].
-    #[doc(hidden)]
     pub fn doubt(&self) -> Option<RunWarning> {
         (!self.assumed_replicas.is_empty()).then(|| assumed_replicas_warning(&self.assumed_replicas))
     }

@@ -1,5 +1,5 @@
 //! What is known about each kind of cause. Diagnoses, audits, the search for fixes and `ekssim explain` all read it
-//! from the one [`table`].
+//! from the one `table`.
 //!
 //! A macro defines `Cause` from its table, so that a new kind is one row and no match can miss it. The row lists its
 //! remedies by id, and the `ekssim` crate defines their edits, because `reports` knows no settings.
@@ -10,7 +10,6 @@ mod table;
 pub use remedy_id::RemedyId;
 pub use table::{CAUSES, Cause};
 
-use crate::results::audit::Harm;
 use sim_eks::objects::DefectKind;
 
 /// A row of the table of causes. A text is empty if it does not apply.
@@ -33,8 +32,6 @@ pub struct CauseInfo {
     traits: &'static [Trait],
     /// The fields of a manifest that it blames. An admission policy that changes one of them may remove it.
     pub fields: &'static [&'static str],
-    /// The causes that earlier releases named instead, for this harm. Limits files may still accept those names.
-    pub former: &'static [(Harm, Cause)],
     /// What the owner must do if no remedy helps, as a clause. The name of the object replaces `{}`.
     pub by_hand: &'static str,
     /// Why no setting removes it, as sentences without a final period.
@@ -127,20 +124,7 @@ impl CauseInfo {
         remedies: &'static [RemedyId],
     ) -> CauseInfo {
         let (label, by_hand, obstacle) = ("", "", "");
-        CauseInfo {
-            name,
-            area,
-            role,
-            meaning,
-            fix,
-            remedies,
-            label,
-            traits: &[],
-            fields: &[],
-            former: &[],
-            by_hand,
-            obstacle,
-        }
+        CauseInfo { name, area, role, meaning, fix, remedies, label, traits: &[], fields: &[], by_hand, obstacle }
     }
 }
 
@@ -159,13 +143,11 @@ impl Cause {
     }
 
     /// Returns whether the cause has a property.
-    #[doc(hidden)]
     pub fn has(self, property: Trait) -> bool {
         self.info().traits.contains(&property)
     }
 
     /// Returns whether the cause has a role.
-    #[doc(hidden)]
     pub fn is(self, role: Role) -> bool {
         self.info().role == role
     }
@@ -179,7 +161,6 @@ impl From<DefectKind> for Cause {
 
 impl Cause {
     /// Returns whether a workload with this cause has it in any well-built cluster.
-    #[doc(hidden)]
     pub fn holds_in_any_cluster(self) -> bool {
         use Area::{Defects, Load, Margins, Network, Replacement, Replicas, Rollouts, Stores};
         matches!(self.info().area, Replicas | Rollouts | Replacement | Margins | Defects | Load | Network | Stores)
@@ -187,7 +168,6 @@ impl Cause {
     }
 
     /// Returns whether the input shows the cause, so that no run diagnoses it.
-    #[doc(hidden)]
     pub fn is_observed(self) -> bool {
         self.is(Role::Margin) || self.is(Role::Defect)
     }

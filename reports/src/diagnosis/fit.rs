@@ -11,7 +11,7 @@ use crate::results::summary::count_with_noun;
 use serde::{Deserialize, Serialize};
 use sim_eks::objects::{CpuBasis, LatencyObserver, MeasuredWorkload};
 use sim_eks::{Model, WorkloadUsage};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use tolerance::SamplingError;
@@ -143,13 +143,13 @@ impl Fit {
     }
 
     /// Returns the workloads that fit poorly, the worst first.
-    pub fn poor(&self) -> impl Iterator<Item = &WorkloadFit> {
+    pub(crate) fn poor(&self) -> impl Iterator<Item = &WorkloadFit> {
         self.workloads.iter().filter(|workload| workload.fit == Quality::Poor)
     }
 
     /// Returns a warning if any workload fits poorly. The warning should be shown next to every verdict that is based
     /// on this model.
-    pub fn warning(&self) -> Option<RunWarning> {
+    pub(crate) fn warning(&self) -> Option<RunWarning> {
         let mut warning = self.brief_warning()?;
         let reason = self.poor().next()?.reason.as_ref();
         warning.text.extend(reason.map(|reason| format!(". Likely reason: {reason}")));
@@ -157,7 +157,7 @@ impl Fit {
         Some(warning)
     }
 
-    /// Returns only the first sentence of [`Fit::warning`], for output that also shows the whole comparison table.
+    /// Returns only the first sentence of `Fit::warning`, for output that also shows the whole comparison table.
     pub fn brief_warning(&self) -> Option<RunWarning> {
         let worst = self.poor().next()?;
         let example = worst

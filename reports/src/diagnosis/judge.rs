@@ -13,9 +13,8 @@ use crate::results::VerdictStatus::{self, Met, Missed, Open};
 pub(crate) use evidence::LOCKED_OUT;
 pub use evidence::{Blame, Evidence};
 pub use miss::Miss;
-use sim_eks::internal::{DiagnosticKind, SettingGroup};
-use sim_eks::objects::{Defect, Severity};
-use sim_kernel::internal::CompactSort;
+use sim_eks::objects::{Defect, DiagnosticKind, SettingGroup, Severity};
+use sim_kernel::CompactSort;
 
 /// A verdict with its reasons. Rows, recommendations and headlines need one, and only [`judge`] makes it.
 #[derive(Clone, Debug)]

@@ -23,7 +23,7 @@ use sim_eks::record::{DetailedRecord, Details, WORKLOADS_TOLD, WorkloadWaits};
 use sim_eks::replay::Replay;
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Record};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Findings;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -55,12 +55,10 @@ pub struct Report {
     /// by an earlier version of ekssim.
     pub replays: Vec<Replay>,
     /// The outages in each of `replays`.
-    #[doc(hidden)]
     pub replay_outages: Vec<Vec<ReplayOutage>>,
     /// The tested changes that would help, but that only the owner can tell are safe.
     pub questions: Vec<Question>,
     /// The parts of the short answer that the results do not give: the steps of the fix, the input and the next command.
-    #[doc(hidden)]
     pub prepared_answer: ShortAnswer,
     /// The warnings from the runs of the variants. They are stored here because the records of those runs are not kept.
     pub(crate) variant_warnings: Vec<crate::diagnosis::RunWarning>,
@@ -141,7 +139,7 @@ impl Report {
 
     /// Adds a warning about the variant `name` if its model fits the real cluster's measurements poorly. Use this
     /// method when the variant was loaded from a stored run. `fit` is the comparison that was stored with that run.
-    pub fn add_fit_of_variant(&mut self, name: &str, fit: &Fit) {
+    pub(crate) fn add_fit_of_variant(&mut self, name: &str, fit: &Fit) {
         self.variant_warnings.extend(fit.warning().map(|warning| warning.in_configuration(name)));
     }
 

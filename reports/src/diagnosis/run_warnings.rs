@@ -75,7 +75,6 @@ impl RunWarning {
     }
 
     /// Like [`RunWarning::of`], but it also sees the faults that only a model has.
-    #[doc(hidden)]
     pub fn of_model(model: &Model, findings: &Findings, records: &[DetailedRecord]) -> Vec<RunWarning> {
         RunWarning::with_objects(&model.plan, &model.objects, findings, records)
     }

@@ -5,10 +5,9 @@ use crate::diagnosis::RunWarning;
 use crate::results::short_answer::format_names;
 use crate::results::summary::count_with_noun;
 use serde::{Deserialize, Serialize};
-use sim_eks::internal::NoteTopic;
 use sim_eks::objects::Defect;
 use sim_eks::plan::{Note, NoteKind};
-use sim_eks::spec::Spec;
+use sim_eks::spec::{NoteTopic, Spec};
 use sim_eks::{Model, Plan};
 
 #[derive(Debug, Default, Serialize, Deserialize)]

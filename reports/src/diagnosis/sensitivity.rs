@@ -12,8 +12,7 @@ use crate::diagnosis::Judgement;
 use crate::results::numbers::{MISSING_VALUE, show};
 use crate::results::{VerdictStatus, summary};
 use serde::{Deserialize, Serialize};
-use sim_study::internal::{may_hide_miss, worst_verdict};
-use sim_study::{Objective, Unit};
+use sim_study::{Objective, Unit, may_hide_miss, worst_verdict};
 
 /// The result of a sensitivity analysis, which tests whether a verdict depends on assumed parameter values.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -114,7 +113,7 @@ pub enum Conclusion {
 
 impl Conclusion {
     /// Returns a short description of this conclusion for a table cell, such as `verdict holds`.
-    pub fn words(self) -> &'static str {
+    pub(crate) fn words(self) -> &'static str {
         match self {
             Conclusion::Decides => "changes the verdict",
             Conclusion::MayDecide => "may change the verdict",
@@ -134,7 +133,7 @@ impl Sensitivity {
     }
 
     /// Returns the conclusion from the reruns of one assumption.
-    pub fn conclusion(&self, assumption: &TestedAssumption) -> Conclusion {
+    pub(crate) fn conclusion(&self, assumption: &TestedAssumption) -> Conclusion {
         let end_conclusions = || assumption.ends.iter().map(|end| self.conclusion_at(end));
         let has_untested_end = assumption.ends.iter().any(|end| end.could_flip && end.runs == 0);
         match end_conclusions().min().unwrap_or(Conclusion::NotTested) {
@@ -173,14 +172,14 @@ impl Sensitivity {
     }
 
     /// Returns the assumptions that have `conclusion`, in order.
-    pub fn with_conclusion(&self, conclusion: Conclusion) -> Vec<&TestedAssumption> {
+    pub(crate) fn with_conclusion(&self, conclusion: Conclusion) -> Vec<&TestedAssumption> {
         self.assumptions.iter().filter(|assumption| self.conclusion(assumption) == conclusion).collect()
     }
 }
 
 impl TestedEnd {
     /// Returns the combined verdict on all objectives for the reruns at this value; `None` if there were no reruns.
-    pub fn verdict(&self) -> Option<VerdictStatus> {
+    pub(crate) fn verdict(&self) -> Option<VerdictStatus> {
         worst_verdict(self.effects.iter().map(|effect| effect.outcome))
     }
 }

@@ -1,6 +1,7 @@
 //! Stores the results of variants and trials, together with the causes of their verdicts.
 
-use super::{Diagnosis, verdict::judge_deciding};
+use super::Diagnosis;
+use super::verdict::judge_deciding;
 use crate::results::{Figure, RunResults, TrialSummary, VariantFindings, summary};
 use sim_eks::Plan;
 use sim_eks::record::{DetailedRecord, Weight};

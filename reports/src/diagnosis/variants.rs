@@ -3,13 +3,12 @@
 pub(crate) mod survivor_bias;
 
 use crate::diagnosis::Verdict;
-use crate::results::numbers::format_difference;
-use crate::results::numbers::{MISSING_VALUE, show_estimate, without_interval};
+use crate::results::numbers::{MISSING_VALUE, format_difference, show_estimate, without_interval};
 use crate::results::text::harmless;
 use crate::results::{RunResults, VariantFindings, VerdictStatus, summary};
 use sim_eks::Plan;
 use sim_eks::plan::WorkloadClient;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Better, Estimate, Findings};
 
 /// The result of comparing a variant's metric with the base plan's.

@@ -1,20 +1,18 @@
 //! Evaluates a plan's objectives.
 
-pub(crate) mod limits;
+pub mod limits;
 
 use crate::diagnosis::blast_radius::BlastRadius;
-use crate::results::Cell;
-use crate::results::RunResults;
 use crate::results::numbers::{
     MISSING_VALUE, describe_unfinished_runs, format_chance, format_run_count, format_unfinished_period,
     format_with_interval, show,
 };
+use crate::results::{Cell, RunResults};
 use limits::{is_limit, judged_metric};
-use sim_eks::internal::HarmKind;
-use sim_kernel::internal::CompactSort;
+use sim_eks::record::HarmKind;
+use sim_kernel::CompactSort;
 pub use sim_study::VerdictStatus;
-use sim_study::internal::{RunStatus, worst_verdict};
-use sim_study::{Decision, Estimate, Findings, InterimAnalysis, Objective, RunRow, Unit};
+use sim_study::{Decision, Estimate, Findings, InterimAnalysis, Objective, RunRow, RunStatus, Unit, worst_verdict};
 
 /// The results of all objectives of a plan.
 #[derive(Clone, Debug, PartialEq)]
@@ -218,7 +216,7 @@ impl Judgement {
     }
 
     /// Returns the two parts of [`Judgement::figure`]: the value, and the interval or range in parentheses, if any.
-    pub(crate) fn value_and_interval(&self) -> (String, Option<String>) {
+    pub fn value_and_interval(&self) -> (String, Option<String>) {
         let Some(estimate) = &self.estimate else { return ("unknown metric".to_owned(), None) };
         let is_fraction_of_runs = self.objective.share_of_runs.is_some();
         let unit = if is_fraction_of_runs { Unit::Share } else { estimate.unit };
@@ -295,7 +293,7 @@ impl Judgement {
 
     /// Returns notes on how reliable the verdict is, such as "a single run". For an inconclusive verdict, one note
     /// estimates how many runs a conclusive verdict needs.
-    pub fn caveats(&self) -> Vec<String> {
+    pub(crate) fn caveats(&self) -> Vec<String> {
         let Decision { runs, interval, runs_needed, .. } = self.decision;
         if let Some([low, high]) = interval.filter(|_| is_limit(&self.objective)) {
             let [low, high] = [high, low].map(|passed| (100.0 * (1.0 - passed)).round());

@@ -9,8 +9,7 @@ use serde::Serialize;
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::{CreationRecord, Listing, TaskRecord};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 
 /// The result of one simulated cluster creation.
 #[derive(Clone, Debug, PartialEq)]

@@ -8,7 +8,7 @@
 mod outages;
 mod recovery_stages;
 pub(crate) mod services;
-pub(crate) mod targets;
+pub mod targets;
 
 pub(crate) use outages::outage_chart;
 pub(crate) use recovery_stages::recovery_stage_chart;
@@ -18,7 +18,7 @@ use crate::formats::chart::{Band, Chart, Figure, Line, Mark, MarkKind};
 use crate::results::summary;
 use services::is_service_series;
 use sim_eks::Record;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 use targets::{chart_target, target_line};
 
@@ -32,7 +32,10 @@ struct PlottedSeries<'a> {
 
 /// Returns the chart groups for the mean over all replications. The lines have confidence bands unless there is only
 /// one replication.
-pub fn mean_chart_groups<'b>(report: &Report, bands: impl IntoIterator<Item = &'b sim_study::Band>) -> Vec<Figure> {
+pub(crate) fn mean_chart_groups<'b>(
+    report: &Report,
+    bands: impl IntoIterator<Item = &'b sim_study::Band>,
+) -> Vec<Figure> {
     let with_values = bands.into_iter().filter(|band| band.mean.iter().any(Option::is_some));
     let curves = with_values.map(|band| PlottedSeries {
         name: &band.name,
@@ -53,7 +56,7 @@ fn mean_line(report: &Report, band: &sim_study::Band) -> Line {
 }
 
 /// Returns the chart groups for one run.
-pub fn single_run_chart_groups(report: &Report, record: &Record) -> Vec<Figure> {
+pub(crate) fn single_run_chart_groups(report: &Report, record: &Record) -> Vec<Figure> {
     let with_values = record.series.iter().filter(|series| series.values.iter().any(Option::is_some));
     let curves = with_values.map(|series| PlottedSeries {
         name: &series.name,
@@ -66,7 +69,7 @@ pub fn single_run_chart_groups(report: &Report, record: &Record) -> Vec<Figure> 
 
 /// Returns the chart groups that compare a plan with its variants: one chart per time series, with a line for the base
 /// plan and for each variant.
-pub fn variant_chart_groups(report: &Report) -> Vec<Figure> {
+pub(crate) fn variant_chart_groups(report: &Report) -> Vec<Figure> {
     let mut figure = Figure::empty("variants", "The scenario and its variants");
     let names = variants::names(report);
     let all = || std::iter::once(&report.findings).chain(report.variants.iter().map(|variant| &variant.findings));

@@ -4,7 +4,7 @@ mod buffer;
 mod fit;
 mod sensitivity;
 mod services;
-pub(crate) mod short_answer;
+pub mod short_answer;
 mod study;
 
 use crate::answer::{client_locations, cost};
@@ -25,7 +25,7 @@ use sim_eks::objects::ScheduledStep;
 use sim_eks::plan::NoteKind;
 use sim_eks::record::{TimelineEvent, Weight};
 use sim_eks::{Plan, Record};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Estimate, Findings};
 use std::path::{Path, PathBuf};
 

@@ -12,10 +12,9 @@ pub use directory::{ExclusiveList, FileList, OutputDirectory, start_of_file};
 pub use file::{NewFile, replace_file};
 use plots::Plot;
 use std::borrow::Cow;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, io};
 
 /// The style of `summary.txt`.
 const SUMMARY_STYLE: Style = Style { colour: false, width: 100 };
@@ -102,6 +101,8 @@ pub struct WriteOptions<'a> {
     pub log: Option<&'a dyn Fn() -> String>,
     /// A cancellation flag. Once it is set, writing stops and leaves no output.
     pub stop: Option<&'a AtomicBool>,
+    /// Whether to leave out `report.html` and the charts, which take most of the time of writing.
+    pub skips_page: bool,
 }
 
 impl WriteOptions<'_> {
@@ -152,11 +153,14 @@ impl Report {
         files.write("record.json", record.as_bytes())?;
         // Drawing the page and the plots is the command's peak in memory.
         drop(record);
-        files.write_with_plots(plots::report_plots(self), |files| {
-            files.write("result.json", self.answer().without_minor_detail_rows().to_json().as_bytes())?;
-            files.write("report.html", self.to_html().as_bytes())?;
-            files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
-        })?;
+        files.write_with_plots(
+            || plots::report_plots(self),
+            |files| {
+                files.write("result.json", self.answer().without_minor_detail_rows().to_json().as_bytes())?;
+                files.write_page(|| self.to_html())?;
+                files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
+            },
+        )?;
         if let Some(log) = options.log {
             files.write("run.log", log().as_bytes())?;
         }
@@ -164,18 +168,10 @@ impl Report {
     }
 }
 
-/// Writes `result.json`, `report.html`, `summary.txt` and the charts of a study to the directory `out`, as
-/// [`Report::write`] does for a run. An audit also gets `results.sarif`.
-///
-/// # Errors
-/// `WriteError` if the output cannot be written. Existing files are then unchanged.
-pub fn write_answer(study: &StudyResult, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
-    study.write_with_result(&study.to_json(), out, options)
-}
-
 impl StudyResult {
-    /// Like [`write_answer`], for a study result that was parsed from the JSON text `result`. That text is copied to
-    /// `result.json` unchanged.
+    /// Writes `result.json`, `report.html`, `summary.txt` and the charts to the directory `out`, as [`Report::write`] does
+    /// for a run. An audit also gets `results.sarif`. `result` is the text of `result.json`, so that a stored result is
+    /// copied unchanged.
     ///
     /// # Errors
     /// `WriteError` if the output cannot be written. Existing files are then unchanged.
@@ -186,14 +182,17 @@ impl StudyResult {
         options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
         let mut files = OutputWriter::open(out, options)?;
-        files.write_with_plots(plots::study_plots(self), |files| {
-            files.write("result.json", result.as_bytes())?;
-            files.write("report.html", self.to_html().as_bytes())?;
-            if let Some(sarif) = self.to_sarif() {
-                files.write("results.sarif", sarif.as_bytes())?;
-            }
-            files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
-        })?;
+        files.write_with_plots(
+            || plots::study_plots(self),
+            |files| {
+                files.write("result.json", result.as_bytes())?;
+                files.write_page(|| self.to_html())?;
+                if let Some(sarif) = self.to_sarif() {
+                    files.write("results.sarif", sarif.as_bytes())?;
+                }
+                files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
+            },
+        )?;
         files.commit()
     }
 }
@@ -212,11 +211,12 @@ impl<'a> OutputWriter<'a> {
 
     /// Calls `write_others` while other threads draw the plots, and then writes `plots/NAME.svg` and `plots/NAME.png`
     /// for each plot.
-    fn write_with_plots(
+    fn write_with_plots<'p>(
         &mut self,
-        plots: Vec<Plot<'_>>,
+        plots: impl FnOnce() -> Vec<Plot<'p>>,
         write_others: impl FnOnce(&mut Self) -> Result<(), WriteError>,
     ) -> Result<(), WriteError> {
+        let plots = if self.options.skips_page { Vec::new() } else { plots() };
         plots::draw_concurrently(&plots, self.options.stop, || write_others(self))?;
         for mut plot in plots {
             let drawn = plot.take_rendered()?;
@@ -224,6 +224,10 @@ impl<'a> OutputWriter<'a> {
             self.write(&format!("plots/{}.png", plot.name), &drawn.png)?;
         }
         Ok(())
+    }
+
+    fn write_page(&mut self, page: impl FnOnce() -> String) -> Result<(), WriteError> {
+        if self.options.skips_page { Ok(()) } else { self.write("report.html", page().as_bytes()) }
     }
 
     fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {

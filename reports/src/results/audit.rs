@@ -239,7 +239,7 @@ impl AuditData {
     }
 
     /// Returns each finding, followed by its other causes.
-    pub fn findings_by_cause(&self) -> impl Iterator<Item = &AuditFinding> {
+    pub(crate) fn findings_by_cause(&self) -> impl Iterator<Item = &AuditFinding> {
         self.findings.iter().flat_map(|finding| std::iter::once(finding).chain(&finding.other_causes))
     }
 }

@@ -122,14 +122,8 @@ impl Sample {
         if self.mean.unit == Some(Unit::Share) { SHARE_DIFFERENCE_MIN } else { SECONDS_DIFFERENCE_MIN }
     }
 
-    /// Returns the 95 % interval of this sample less `other`, from their paired runs.
-    pub fn excess_over(&self, other: &Sample) -> Option<[f64; 2]> {
-        let excess = mean_of(self.values.iter().zip(&other.values).map(|(one, other)| one - other))?;
-        excess.half_width(0.05).map(|half| [excess.value - half, excess.value + half])
-    }
-
     /// Compares the runs in pairs, as one of `comparisons` tests that share an error probability of 5 %.
-    pub fn compare(&self, other: &Sample, comparisons: usize) -> Order {
+    pub(crate) fn compare(&self, other: &Sample, comparisons: usize) -> Order {
         let pairs = self.values.len().min(other.values.len());
         let differences = (0..pairs).map(|at| {
             let difference = self.values[at] - other.values[at];

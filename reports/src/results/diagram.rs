@@ -131,7 +131,7 @@ impl Tile {
 
 impl Diagram {
     /// Returns the title.
-    pub fn title(&self) -> &str {
+    pub(crate) fn title(&self) -> &str {
         match self {
             Diagram::Scatter(Scatter { title, .. }) | Diagram::Grid(Grid { title, .. }) => title,
         }

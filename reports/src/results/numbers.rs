@@ -3,7 +3,7 @@
 use sim_study::{Estimate, Unit};
 
 /// The placeholder for a missing value.
-pub const MISSING_VALUE: &str = "–";
+pub(crate) const MISSING_VALUE: &str = "–";
 /// An interval that is narrower than this comes from floating-point error.
 const ROUNDING_ERROR_MAX: f64 = 1e-9;
 
@@ -27,7 +27,7 @@ pub fn show(unit: Unit, value: f64) -> String {
 /// A measured period may not have ended when a run ends. If this happened in some runs, the mean is shown as a lower
 /// bound: `> 7m`. If it happened in all runs, an outage is shown as `> 7m, ongoing`. The wait for an event, such as a
 /// recovery, is then shown as `never`.
-pub fn show_estimate(estimate: &Estimate) -> String {
+pub(crate) fn show_estimate(estimate: &Estimate) -> String {
     estimate_text(estimate, true)
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn format_unfinished_period(estimate: &Estimate, elapsed_s: Option<f6
 
 /// Describes in how many runs a measured period had not ended when the run ended: `never in 3 of 18 runs`. Returns
 /// `None` if this happened in no run or in all runs.
-pub fn describe_unfinished_runs(estimate: &Estimate) -> Option<String> {
+pub(crate) fn describe_unfinished_runs(estimate: &Estimate) -> Option<String> {
     let Estimate { unfinished, n, .. } = estimate;
     (*unfinished > 0 && unfinished < n).then(|| {
         let state = if is_outage_metric(estimate) { "ongoing at the end" } else { "never" };
@@ -140,7 +140,7 @@ pub(crate) fn format_with_range(unit: Unit, mean: f64, [low, high]: [f64; 2]) ->
 
 /// Formats a value and its confidence interval as two strings, such as `5m25s` and `(4m50s to 6m01s)`. A narrower
 /// interval gets more digits. For a duration, the interval is `None` if both of its ends round to the same text.
-pub fn format_with_interval(unit: Unit, value: f64, [low, high]: [f64; 2]) -> (String, Option<String>) {
+pub(crate) fn format_with_interval(unit: Unit, value: f64, [low, high]: [f64; 2]) -> (String, Option<String>) {
     let (scale, suffix) = match unit {
         _ if show(unit, low) == show(unit, high) && (unit == Unit::Seconds || high - low < ROUNDING_ERROR_MAX) => {
             return (show(unit, value), None);
@@ -164,17 +164,17 @@ pub fn format_with_interval(unit: Unit, value: f64, [low, high]: [f64; 2]) -> (S
 }
 
 /// Formats a number of runs: `1 run`, `1,300 runs`.
-pub fn format_run_count(runs: u32) -> String {
+pub(crate) fn format_run_count(runs: u32) -> String {
     format!("{} run{}", format_count(f64::from(runs)), if runs == 1 { "" } else { "s" })
 }
 
 /// Returns the note `n=1: no interval` if there are too few runs for an interval.
-pub fn missing_interval_note(n: u32) -> Option<String> {
+pub(crate) fn missing_interval_note(n: u32) -> Option<String> {
     (n < 2).then(|| format!("n={n}: no interval"))
 }
 
 /// Formats a probability as a percentage: `44.4 %`.
-pub fn format_probability(p: f64) -> String {
+pub(crate) fn format_probability(p: f64) -> String {
     format!("{} %", significant(p * 100.0, 3))
 }
 
@@ -305,12 +305,12 @@ fn without_trailing_zeros(shown: String) -> String {
 }
 
 /// Rounds a value to ten significant digits, to remove floating-point noise.
-pub fn round_off_float_noise(value: f64) -> f64 {
+pub(crate) fn round_off_float_noise(value: f64) -> f64 {
     format!("{value:.9e}").parse().unwrap_or(value)
 }
 
 /// Formats a value with `decimals` decimal places and comma thousands separators.
-pub fn format_with_decimals(value: f64, decimals: usize) -> String {
+pub(crate) fn format_with_decimals(value: f64, decimals: usize) -> String {
     let plain = format!("{:.decimals$}", value.abs());
     let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
     let mut grouped = String::new();

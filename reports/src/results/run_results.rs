@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 /// The stored results of a run, from which any report can be rendered again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunResults {
-    /// The version of this format, [`RunResults::SCHEMA`].
+    /// The version of this format, `RunResults::SCHEMA`.
     pub schema: u32,
     /// The name and version of the program that wrote the results: `ekssim 0.1.0`.
     pub program: String,
@@ -103,7 +103,7 @@ struct SchemaHeader {
 
 impl RunResults {
     /// The version of the format that this program writes and reads.
-    pub const SCHEMA: u32 = 2;
+    pub(crate) const SCHEMA: u32 = 2;
     /// The JSON size in bytes above which detail is dropped from the results. Metrics are never dropped, so a run with
     /// thousands of services can still exceed this size.
     pub const BYTES_MAX: usize = 20_000_000;

@@ -6,7 +6,7 @@
 use crate::results::VerdictStatus;
 use crate::results::sentence_format::format_sentence;
 use serde::{Deserialize, Serialize};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 
 /// A list of names is given in full up to this many names, and up to this many characters.
 const LISTED_NAMES_MAX: usize = 8;

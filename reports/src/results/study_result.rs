@@ -6,8 +6,8 @@
 
 mod cell;
 mod json;
-pub(crate) mod label;
-pub(crate) mod scorecard;
+pub mod label;
+pub mod scorecard;
 mod sentence;
 
 pub use cell::{Cell, Difference};
@@ -17,7 +17,7 @@ pub use sentence::Sentence;
 use crate::results::diagram::Diagram;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_study::VerdictStatus;
 use std::collections::BTreeMap;
 use std::ops::Not;

@@ -10,13 +10,12 @@ use sim_eks::objects::Objects;
 use sim_eks::parameters::VersionRule;
 use sim_eks::plan::NoteKind;
 use sim_eks::record::{Details, EventKind, TimelineEvent, Weight};
-use sim_kernel::SimTime;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimTime};
 use sim_study::{Better, CaseFindings, Estimate, Findings};
 use std::collections::BTreeMap;
 
 /// Returns the command that reproduces a run. The command has only the options that can be derived from the plan.
-pub fn reproduction_command(plan: &Plan, seed: u64, replications: u32) -> String {
+pub(crate) fn reproduction_command(plan: &Plan, seed: u64, replications: u32) -> String {
     let mut command = format!("ekssim run {} --seed {seed}", shell_quote(&plan.scenario));
     if replications != plan.replications {
         command.push_str(&format!(" --replications {replications}"));
@@ -38,7 +37,7 @@ pub fn shell_quote(word: &str) -> String {
 }
 
 /// Describes the cluster in one line: its version, region, size and etcd model.
-pub fn describe_cluster_plan(plan: &Plan, objects: &Objects) -> String {
+pub(crate) fn describe_cluster_plan(plan: &Plan, objects: &Objects) -> String {
     let cluster = &plan.cluster;
     let zones = cluster.zones.iter().filter(|zone| zone.in_cluster).count();
     // A Karpenter NodePool has no desired size, so count the nodes that were imported for it from the real cluster.
@@ -75,7 +74,7 @@ fn describe_workloads(plan: &Plan) -> String {
 }
 
 /// Formats a count with its noun: `1 node`, `1,667 nodes`.
-pub fn count_with_noun(count: u64, noun: &str) -> String {
+pub(crate) fn count_with_noun(count: u64, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{} {noun}{plural}", numbers::show(sim_study::Unit::Count, count as f64))
 }
@@ -87,7 +86,7 @@ pub(crate) fn format_all_of(count: u64, noun: &str) -> String {
 
 /// Formats `some` out of `all` objectives: `2 of 3 objectives`, `all 3 objectives`, or `1 objective` if there is only
 /// one.
-pub fn format_objective_count(some: usize, all: usize) -> String {
+pub(crate) fn format_objective_count(some: usize, all: usize) -> String {
     match count_with_noun(all as u64, "objective") {
         only if all == 1 => only,
         _ if some == all => format_all_of(all as u64, "objective"),
@@ -96,7 +95,7 @@ pub fn format_objective_count(some: usize, all: usize) -> String {
 }
 
 /// Formats a simulated time, truncated to seconds: `0:10:02`, or `15d 9:45:21` from the third day on.
-pub fn format_clock_time(time: SimTime) -> String {
+pub(crate) fn format_clock_time(time: SimTime) -> String {
     let seconds = time.as_nanos() / 1_000_000_000;
     let (hours, rest) = (seconds / 3600, format!("{:02}:{:02}", seconds / 60 % 60, seconds % 60));
     if hours < 48 { format!("{hours}:{rest}") } else { format!("{}d {}:{rest}", hours / 24, hours % 24) }
@@ -104,7 +103,7 @@ pub fn format_clock_time(time: SimTime) -> String {
 
 /// Formats an event's time relative to the first fault or change: `+51.2s`, or `+5m55s to +6m45s` for a repeated event.
 /// If the plan has no fault or change, the time is relative to the start of the run.
-pub fn format_time_since_first_fault(plan: &Plan, objects: &Objects, event: &TimelineEvent) -> String {
+pub(crate) fn format_time_since_first_fault(plan: &Plan, objects: &Objects, event: &TimelineEvent) -> String {
     let zero = objects.first_step(plan).unwrap_or(SimTime::ZERO);
     let since = |time: SimTime| match time.as_nanos() >= zero.as_nanos() {
         true => format!("+{}", format_timeline_duration(time.saturating_since(zero).as_secs_f64())),
@@ -126,18 +125,18 @@ fn format_timeline_duration(seconds: f64) -> String {
 }
 
 /// Finds the estimate of the metric `name`.
-pub fn find_estimate<'a>(estimates: &'a [Estimate], name: &str) -> Option<&'a Estimate> {
+pub(crate) fn find_estimate<'a>(estimates: &'a [Estimate], name: &str) -> Option<&'a Estimate> {
     estimates.iter().find(|estimate| estimate.name == name)
 }
 
 /// Like [`find_estimate`], but prefers the pooled counterpart of a latency percentile. Older records have none.
 pub(crate) fn find_pooled_estimate<'a>(estimates: &'a [Estimate], name: &str) -> Option<&'a Estimate> {
-    find_estimate(estimates, &sim_study::internal::pooled_metric(name)).or_else(|| find_estimate(estimates, name))
+    find_estimate(estimates, &sim_study::pooled_metric(name)).or_else(|| find_estimate(estimates, name))
 }
 
 /// The metrics that exist for each kind of API client, such as kubelets or controllers. Each entry holds the prefix of
 /// the metric's name, and a column heading.
-pub const CLIENT_CLASS_METRICS: [(&str, &str); 4] = [
+pub(crate) const CLIENT_CLASS_METRICS: [(&str, &str); 4] = [
     ("api.availability.", "availability"),
     ("api.latency.p50.", "latency p50"),
     ("api.latency.p99.", "latency p99"),
@@ -180,7 +179,7 @@ pub(crate) fn client_table(plan: &Plan, estimates: &[Estimate], title: &str) -> 
 }
 
 /// Returns the display name of a kind of API client, such as `kubelet`. An empty `class` stands for all clients.
-pub fn client_class_display_name(class: &str) -> String {
+pub(crate) fn client_class_display_name(class: &str) -> String {
     match class {
         "" => "all clients".to_owned(),
         "kubelet.struck_zone" => "kubelet, affected zone".to_owned(),
@@ -190,7 +189,7 @@ pub fn client_class_display_name(class: &str) -> String {
 }
 
 /// Returns whether a metric is one of `CLIENT_CLASS_METRICS`, and so belongs in the API client table.
-pub fn is_client_class_metric(name: &str) -> bool {
+pub(crate) fn is_client_class_metric(name: &str) -> bool {
     CLIENT_CLASS_METRICS.iter().any(|(family, _)| name.starts_with(family) || name == family.trim_end_matches('.'))
 }
 
@@ -207,7 +206,7 @@ const PLACEMENT_TABLE_COLUMNS: [(&str, &str); 6] = [
 /// Returns the names and headings of the metrics by which the initial placements of the control plane are compared.
 /// These are the metrics in `PLACEMENT_TABLE_COLUMNS` that the results have. If the results have none of them, their
 /// first four metrics are used.
-pub fn placement_comparison_metrics(findings: &Findings) -> Vec<(String, String)> {
+pub(crate) fn placement_comparison_metrics(findings: &Findings) -> Vec<(String, String)> {
     let known: Vec<_> = PLACEMENT_TABLE_COLUMNS
         .iter()
         .filter(|(name, _)| find_estimate(&findings.total, name).is_some())
@@ -220,7 +219,7 @@ pub fn placement_comparison_metrics(findings: &Findings) -> Vec<(String, String)
 }
 
 /// Returns a metric's display name, or its raw name if it is unknown.
-pub fn metric_heading(name: &str) -> String {
+pub(crate) fn metric_heading(name: &str) -> String {
     measures::heading(name).unwrap_or_else(|| name.to_owned())
 }
 
@@ -228,21 +227,21 @@ pub fn metric_heading(name: &str) -> String {
 const POD_TRACE_METRICS: [&str; 3] = ["pods.start.p50", "pods.start.p99", "pods.finished"];
 
 /// Returns whether the summaries for this plan include the metric `name`.
-pub fn is_summary_metric(plan: &Plan, name: &str) -> bool {
+pub(crate) fn is_summary_metric(plan: &Plan, name: &str) -> bool {
     let is_applicable = plan.pod_trace.is_some() || !POD_TRACE_METRICS.contains(&name);
     is_applicable && measures::find(name).is_some_and(|row| row.told == MetricVisibility::Summary)
 }
 
 /// Describes the control plane resource with the highest peak utilization, as a sentence with a trailing space. Returns
 /// an empty string if the results have no `limit.*` metric.
-pub fn describe_busiest_resource(findings: &Findings) -> String {
+pub(crate) fn describe_busiest_resource(findings: &Findings) -> String {
     let limits =
         findings.total.iter().filter_map(|estimate| Some((estimate.name.strip_prefix("limit.")?, estimate.mean?)));
     let Some((name, utilization)) = limits.max_by(|a, b| a.1.total_cmp(&b.1)) else { return String::new() };
     let resource_name = sim_eks::Resource::ALL
         .into_iter()
         .find(|resource| resource.name() == name)
-        .map_or(name, |resource_kind| resource_kind.words());
+        .map_or(name, |resource_kind| resource_kind.description());
     let utilization = numbers::show(sim_study::Unit::Share, utilization);
     format!("Closest to its limit: the {resource_name}, with a peak demand of {utilization}. ")
 }
@@ -250,7 +249,7 @@ pub fn describe_busiest_resource(findings: &Findings) -> String {
 /// Returns the index in `findings.cases` of the control plane placement with the most failed API attempts. If the
 /// results lack that metric, the first metric for which higher or lower is better is used instead. Ties go to the more
 /// probable placement.
-pub fn worst_placement_index(findings: &Findings) -> usize {
+pub(crate) fn worst_placement_index(findings: &Findings) -> usize {
     let ranking_metric = find_estimate(&findings.total, "api.attempt_success")
         .or_else(|| find_estimate(&findings.total, "api.availability"))
         .or_else(|| findings.total.iter().find(|estimate| estimate.better != Better::Neither));
@@ -272,12 +271,12 @@ pub fn worst_placement_index(findings: &Findings) -> usize {
 /// Selects at most `limit` events for a short timeline, and returns them in chronological order. Major events are
 /// selected first. Any remaining space goes to the events of medium importance that caused the most other events.
 /// Repeated events are merged into one.
-pub fn select_major_events(timeline: &[TimelineEvent], limit: usize) -> Vec<TimelineEvent> {
+pub(crate) fn select_major_events(timeline: &[TimelineEvent], limit: usize) -> Vec<TimelineEvent> {
     select_major_events_with_priority(timeline, None, &[], limit)
 }
 
 /// Like [`select_major_events`], but first selects the events whose IDs are in `deciding`, in that order.
-pub fn select_major_events_with_priority(
+pub(crate) fn select_major_events_with_priority(
     timeline: &[TimelineEvent],
     details: Option<&Details>,
     deciding: &[u32],
@@ -390,7 +389,7 @@ fn consequence_counts(timeline: &[TimelineEvent]) -> Vec<u64> {
 }
 
 /// Follows the chain of causes back from `event`, and returns the first cause for which `shown` returns true.
-pub fn nearest_shown_cause<'a>(
+pub(crate) fn nearest_shown_cause<'a>(
     timeline: &'a [TimelineEvent],
     event: &TimelineEvent,
     shown: impl Fn(&TimelineEvent) -> bool,
@@ -409,13 +408,13 @@ pub fn nearest_shown_cause<'a>(
 }
 
 /// Returns the number of notes of `kind` in the plan.
-pub fn count_notes(plan: &Plan, kind: NoteKind) -> usize {
+pub(crate) fn count_notes(plan: &Plan, kind: NoteKind) -> usize {
     plan.notes.iter().filter(|note| note.kind == kind).count()
 }
 
 /// Describes the simulated behaviors in which the plan's Kubernetes version differs from later versions. A behavior is
 /// skipped if the user has overridden the parameter that controls it.
-pub fn version_differences(plan: &Plan) -> Vec<&'static str> {
+pub(crate) fn version_differences(plan: &Plan) -> Vec<&'static str> {
     let follows_version = |path: &str| {
         let set = plan.settings.iter().find(|setting| setting.path == path);
         // A setting's origin is stored only as text. If the origin starts with "Kubernetes ", the value is the default
@@ -428,7 +427,7 @@ pub fn version_differences(plan: &Plan) -> Vec<&'static str> {
 
 /// Returns the warnings about the run itself, such as a truncated timeline. Notes about the input files are not
 /// included.
-pub fn recording_warnings(results: &RunResults) -> Vec<String> {
+pub(crate) fn recording_warnings(results: &RunResults) -> Vec<String> {
     let omitted = results.left_out.iter().map(|suffix| format!("omitted to keep the record small: {suffix}"));
     let truncated = results.records.iter().filter(|record| record.facts_dropped > 0).map(|record| {
         let dropped = count_with_noun(record.facts_dropped, "event");
@@ -440,7 +439,7 @@ pub fn recording_warnings(results: &RunResults) -> Vec<String> {
 /// Returns only those [`recording_warnings`] that cast doubt on the results. One kind reports that a component's counts
 /// of arrivals and departures do not add up. The other kind reports control plane placements that no replication
 /// simulated.
-pub fn validity_warnings(results: &RunResults) -> Vec<String> {
+pub(crate) fn validity_warnings(results: &RunResults) -> Vec<String> {
     let mut warnings = Vec::new();
     for record in &results.records {
         for balance in record.balances.iter().filter(|balance| !balance.holds()) {

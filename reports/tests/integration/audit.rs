@@ -1,9 +1,9 @@
 //! The page and the SARIF log of an audit.
 
-use reports::internal::audit::{
+use reports::results::audit::{
     AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, OutageWithinLimit, Weakness,
 };
-use reports::{StudyResult, WriteOptions, write_answer};
+use reports::{StudyResult, WriteOptions};
 use serde_json::{Value, json};
 
 /// Returns an audit of `count` services with a rollout each. The last service has a finding, the one before it has a
@@ -103,9 +103,10 @@ fn sarif_suppresses_an_accepted_weakness_and_locates_one_without_a_source() {
 fn audit_directory_has_the_sarif_log_and_can_be_replaced() {
     let directory = tempfile::tempdir().unwrap();
     let (out, result) = (directory.path().join("out"), result_of(&audit(4)));
-    write_answer(&result, &out, WriteOptions::default()).unwrap();
+    result.write_with_result(&result.to_json(), &out, WriteOptions::default()).unwrap();
     assert_eq!(std::fs::read_to_string(out.join("results.sarif")).ok(), result.to_sarif());
-    write_answer(&StudyResult::default(), &out, WriteOptions::default()).unwrap();
+    let empty = StudyResult::default();
+    empty.write_with_result(&empty.to_json(), &out, WriteOptions::default()).unwrap();
     assert!(!out.join("results.sarif").exists());
 }
 

@@ -2,7 +2,8 @@
 
 use crate::common;
 
-use reports::{RunResults, html};
+use crate::common::html;
+use reports::RunResults;
 use sim_eks::record::{TimelineEvent, Weight};
 use sim_kernel::SimTime;
 

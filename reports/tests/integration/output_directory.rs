@@ -2,7 +2,8 @@
 
 use crate::common;
 
-use reports::{RunResults, WriteError, WriteOptions, html};
+use crate::common::html;
+use reports::{Report, RunResults, WriteError, WriteOptions};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -67,7 +68,7 @@ fn size_limit_holds_for_large_series_and_timelines() {
 }
 
 fn write_all(results: &RunResults, out: &Path) -> Result<Vec<PathBuf>, WriteError> {
-    reports::write_all(results, out, WriteOptions::default())
+    Report::from(results.clone()).write(out, WriteOptions::default())
 }
 
 fn read_files_recursively(directory: &Path) -> BTreeMap<String, Vec<u8>> {
@@ -139,7 +140,8 @@ fn run_log_is_written_last() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("out");
     let log = || "took 1 s".to_owned();
-    let written = reports::write_all(&common::synthetic_results(1), &out, WriteOptions { log: Some(&log), stop: None });
+    let written = Report::from(common::synthetic_results(1))
+        .write(&out, WriteOptions { log: Some(&log), ..WriteOptions::default() });
     assert_eq!(written.expect("the output is written").last(), Some(&out.join("run.log")));
     assert_eq!(fs::read_to_string(out.join("run.log")).expect("written"), "took 1 s");
 }
@@ -154,8 +156,8 @@ fn stop_flag_cancels_writing_and_leaves_no_files() {
     };
     for log in [None, Some(&set_stop_flag as &dyn Fn() -> String)] {
         stop.store(log.is_none(), Ordering::SeqCst);
-        let options = WriteOptions { log, stop: Some(&stop) };
-        let result = reports::write_all(&common::synthetic_results(1), &parent.path().join("out"), options);
+        let options = WriteOptions { log, stop: Some(&stop), skips_page: false };
+        let result = Report::from(common::synthetic_results(1)).write(&parent.path().join("out"), options);
         assert!(matches!(result, Err(WriteError::Stopped)));
         assert_eq!(fs::read_dir(parent.path()).expect("readable").count(), 0);
     }

@@ -92,7 +92,7 @@ fn fix_keeps_its_drawback_and_is_not_displaced_by_caveats() {
 
 #[test]
 fn result_of_an_earlier_release_and_later_sentences_reach_the_summary() {
-    let mut study = study_result(vec![Sentence::why("the zone is down")]).with_warnings(&[]);
+    let mut study = study_result(vec![Sentence::why("the zone is down")]).with_input_warnings(&[]);
     study.sentences.push(labeled_sentence("but", "a smaller size may be enough"));
     let text = render_within_limits(&study.view(), 80);
     assert!(

@@ -1,7 +1,8 @@
 //! Tests that `record.json` files from earlier releases can be read without losing or changing any data.
 
+use crate::common::html;
 use flate2::read::GzDecoder;
-use reports::{RunResults, html};
+use reports::RunResults;
 use serde_json::Value;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -27,7 +28,7 @@ fn records_of_earlier_schemas_round_trip_without_loss() {
 }
 
 fn stored_record_paths() -> Vec<PathBuf> {
-    let records = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/records");
+    let records = Path::new(env!("CARGO_MANIFEST_DIR")).join("records");
     let folders = fs::read_dir(records).expect("a folder for each schema");
     let files = folders.flat_map(|folder| fs::read_dir(folder.expect("readable").path()).expect("a directory"));
     files.map(|file| file.expect("readable").path()).collect()

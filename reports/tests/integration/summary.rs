@@ -2,7 +2,7 @@
 
 use crate::common;
 
-use reports::{Style, VerdictStatus, terminal, verdict};
+use reports::{Style, VerdictStatus, verdict};
 use sim_eks::OMISSIONS;
 
 const PLAIN_STYLE: Style = Style { colour: false, width: 100 };
@@ -24,6 +24,10 @@ fn count_lines_below_headline(text: &str) -> usize {
     let headline_lines = text.lines().take_while(|line| !line.is_empty()).count();
     assert!(headline_lines <= 6, "{text}");
     text.lines().count() - headline_lines
+}
+
+fn terminal(results: &reports::RunResults, style: Style) -> String {
+    reports::Report::from(results.clone()).to_text(style)
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Snapshots of the timelines of built-in scenarios, with each event's time and cause.
 //!
-//! After a model change, `INSTA_UPDATE=always cargo test -p reports --test integration timelines` updates the
+//! After a model change, `INSTA_UPDATE=always cargo test --workspace --test integration timelines` updates the
 //! snapshots. Review the diff before committing it.
 
-use scenarios::{Request, load};
+use scenarios::{Extras, Request, load_model};
 use sim_eks::record::{TimelineEvent, Weight};
 use sim_eks::{Record, Run};
 use sim_kernel::SimTime;
@@ -32,7 +32,9 @@ const SCENARIOS: [&str; 12] = [
 fn built_in_scenario_timelines_match_snapshots() {
     for scenario in SCENARIOS {
         let request = Request { scenario, cluster: None, sets: &[], still: false };
-        let plan = Arc::new(load(&request).unwrap_or_else(|errors| panic!("{scenario}: {errors}")));
+        let plan = Arc::new(
+            load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{scenario}: {errors}")).plan,
+        );
         let mut run = Run::start(&plan, 1, 0);
         run.run_until(plan.end()).expect("time advances");
         let record = run.finish();

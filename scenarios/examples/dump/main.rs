@@ -2,14 +2,15 @@
 //! importer:
 //!
 //! ```text
-//! cargo run --release -p scenarios --example dump -- json 5000 50000 > dump.json
+//! cargo run --release -p scenarios-tests --example dump -- json 5000 50000 > dump.json
 //! ```
 //!
 //! The output is deterministic: the same arguments always produce the same bytes.
 
 mod yaml;
 
-use serde_json::{Serializer, Value, json, ser::PrettyFormatter};
+use serde_json::ser::PrettyFormatter;
+use serde_json::{Serializer, Value, json};
 use std::io::{self, BufWriter, Write};
 
 const POD_TEMPLATE: &str = include_str!("pod.json");

@@ -1,9 +1,10 @@
 //! Reports the flows that the cluster needs and does not have, each with the rule or route that would open it.
 
-use sim_eks::internal::{
-    BlockReason, ClosedFlow, Diagnostic, DiagnosticKind, ListStyle, Necessity, Purpose, short_list,
-};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::preflight::{ClosedFlow, Necessity, Purpose};
+use sim_eks::record::BlockReason;
+use sim_kernel::{SortedMap, SortedSet};
 
 use crate::resolve::scenario::SourcePositions;
 

@@ -1,8 +1,10 @@
 //! Lint rules for workloads that a Fargate profile selects.
 
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, Platform, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::FargateProfile;
+use sim_eks::platform::Platform;
 use sim_eks::spec::Spec;
 
 fn profile_of(model: &Model, workload: usize) -> Option<&FargateProfile> {

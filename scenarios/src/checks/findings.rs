@@ -1,8 +1,9 @@
 //! Groups notes that have the same text, and orders the groups by severity.
 
-use sim_eks::internal::{Diagnostic, Effect, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, Effect};
 use sim_eks::plan::{Note, NoteKind};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The maximum number of identical warnings that are reported separately. A larger number of identical warnings is
 /// merged into one warning.

@@ -3,11 +3,11 @@
 use super::workloads::runs_on_ec2_nodes;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::{ZONE_LABEL, canonical_label};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, ZONE_LABEL, canonical_label};
 use sim_eks::plan::{WorkloadKind, ZoneId};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Returns up to two warnings. The first lists the workloads that have no zone spread constraint. The second lists the
 /// workloads whose strict spread constraint stops Karpenter from replacing the pods of a failed zone.

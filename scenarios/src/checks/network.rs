@@ -7,16 +7,15 @@ use super::truncate_warnings;
 use crate::resolve::scenario::SourcePositions;
 use crate::resolve::scenario::network::routing::default_route;
 use sim_eks::Model;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{
-    AddressLimit, AddressPool, PoolSettings, pods_without_address_at_start, workloads_needing_internet,
-};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::VpcCniParameters;
 use sim_eks::plan::{Family, Network, NodeGroup, Offering};
+use sim_eks::preflight::{
+    AddressLimit, AddressPool, PoolSettings, pods_without_address_at_start, workloads_needing_internet,
+};
 use sim_eks::quantity::counted;
-use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_eks::spec::{NoteTopic, Spec};
+use sim_kernel::SortedSet;
 
 /// The cluster settings that the network rules read.
 pub(crate) struct NetworkSetup<'a> {

@@ -5,9 +5,9 @@ use super::truncate_warnings;
 use super::workloads::runs_on_ec2_nodes;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, rejected_by_tag_templates};
-use sim_eks::objects::NodeTemplate;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, NodeTemplate};
 use sim_eks::plan::{AutoscalerKind, Family, NodeGroup, Offering, TaintEffect};
+use sim_eks::preflight::rejected_by_tag_templates;
 use sim_eks::spec::Spec;
 
 /// Returns the warnings of all rules, the most serious first.

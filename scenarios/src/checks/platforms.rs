@@ -3,7 +3,8 @@
 use super::truncate_warnings;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Need, Platform, Support};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::platform::{Need, Platform, Support};
 use sim_eks::spec::Spec;
 
 /// `fitting_groups` holds, for each workload, the node groups that can run its pods.

@@ -5,12 +5,13 @@ use super::workloads::runs_on_ec2_nodes;
 use crate::known::catalogue::{self, InstanceType, OnDemand};
 use crate::resolve::scenario::SourcePositions;
 use crate::text::quantity::{show_cpu, show_memory};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::Model;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{PlannedWorkload, ZoneId};
+use sim_eks::preflight::{Obstacle, Unschedulable};
 use sim_eks::quantity::{Resources, counted};
 use sim_eks::spec::Spec;
-use sim_eks::{Model, Obstacle, Unschedulable};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Whether the cluster has nodes, or can provision them with Fargate or a NodePool.
 pub(super) fn has_or_can_provision_nodes(model: &Model) -> bool {
@@ -29,8 +30,9 @@ pub(super) struct NodeGroupFit {
 
 impl NodeGroupFit {
     pub fn of(model: &Model) -> NodeGroupFit {
-        let groups = sim_eks::fitting_groups(model);
-        let unschedulable = if groups.iter().any(Vec::is_empty) { sim_eks::fits_no_node(model) } else { Vec::new() };
+        let groups = sim_eks::preflight::fitting_groups(model);
+        let unschedulable =
+            if groups.iter().any(Vec::is_empty) { sim_eks::preflight::fits_no_node(model) } else { Vec::new() };
         NodeGroupFit { fitting_groups: groups, unschedulable_workloads: unschedulable }
     }
 
@@ -72,7 +74,7 @@ impl NodeGroupFit {
     /// Warns about pods that are Pending at the start of the run and trigger no scale-up. Pods that fit no node group
     /// have their own warning and are skipped here.
     pub fn pending_at_start_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
-        let pending = sim_eks::unschedulable_at_start(model).into_iter();
+        let pending = sim_eks::preflight::unschedulable_at_start(model).into_iter();
         let others =
             pending.filter(|found| self.unschedulable_workloads.iter().all(|known| known.workload != found.workload));
         let note = |found: Unschedulable| {

@@ -3,7 +3,8 @@
 use super::workloads::runs_on_ec2_nodes;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::spec::{Spec, WorkloadSpec};
 
 /// Warns about replicas that share a ReadWriteOnce claim, and about rolling updates that such a claim blocks. It leaves out

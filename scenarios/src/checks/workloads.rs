@@ -4,8 +4,10 @@ use super::truncate_warnings;
 use crate::known::replica_safety::ReplicaSafety;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, disruptions_allowed, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{DisruptionBudget, PlannedWorkload};
+use sim_eks::preflight::disruptions_allowed;
 use sim_eks::spec::{ServiceGraph, Spec};
 
 /// Returns whether a workload has pods on EC2 nodes when the run starts. The lint rules about nodes skip Fargate pods,

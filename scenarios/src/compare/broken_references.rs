@@ -6,7 +6,7 @@ use crate::tables::imported::Imported;
 use crate::tables::object_references::{Problem, Reference, ReferenceKind, References, with_sources};
 use crate::tables::tree::Line;
 use crate::text::problem::nearest;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::PathBuf;
 
 /// An object that is still needed, and that is gone or no longer works after a change.

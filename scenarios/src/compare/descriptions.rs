@@ -8,8 +8,8 @@ use super::sides::{AFTER, BEFORE, ComparisonInputs};
 use crate::read::terraform::{Action, ChangeVerb, ResourceChange};
 use crate::tables::tree::{Item, Node};
 use crate::text::problem::truncated_input;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::CompactSort;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::CompactSort;
 
 /// The maximum number of values or names in one sentence.
 const LISTED_VALUES_MAX: usize = 3;

@@ -4,7 +4,7 @@
 use super::edits::{self, Edit};
 use super::{Comparison, with_namespace};
 use crate::tables::object_references::ReferenceKind;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 pub(super) const ROLLOUT_KEYS: &str = "max_surge max_unavailable strategy progress_deadline paused partition canary_steps keep_stable \
     preview_replicas promotion_delay scale_down_delay";
@@ -52,7 +52,6 @@ pub(super) fn is_among(key: &str, keys: &str) -> bool {
 
 impl Comparison {
     /// Returns the objects that the change edits, each with the effects of its edits.
-    #[doc(hidden)]
     pub fn edited_parts(&self) -> Vec<(EditedObject, EditEffect)> {
         let parts: SortedSet<_> = self.edits().flat_map(|edit| self.parts_of(edit)).collect();
         parts.into_iter().collect()

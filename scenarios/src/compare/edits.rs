@@ -1,7 +1,7 @@
 //! Computes and applies the differences (edits) between two scenarios, each represented as a tree of TOML values.
 
 use crate::tables::tree::{Entry, Item, Line, Node};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The top-level tables whose addition or removal is a single edit, instead of one edit per key.
 const ATOMIC_TABLES: [&str; 4] = ["cluster", "eksctl", "autoscaler", "second_autoscaler"];

@@ -8,7 +8,7 @@ use crate::load::import::input_files::InputFiles;
 use crate::read::files::STDIN_NAME;
 use crate::read::repository::{Arguments, DEFAULT_ENVIRONMENT, Renderer, Repository, Selection};
 use crate::text::problem::{InputError, InputErrors};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::path::{Path, PathBuf};
 
 /// The comparisons of the environments that a change touches, production first. There is at least one.

@@ -9,7 +9,7 @@ use super::scenario_trees::{EKSCTL_KEY, ScenarioTrees};
 use super::{Change, descriptions};
 use crate::load::{Extras, Request, load_model};
 use crate::read::terraform::ResourceChange;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The maximum number of models that are loaded to validate the groups of edits.
 const VALIDATION_LOADS_MAX: usize = 40;

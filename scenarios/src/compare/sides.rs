@@ -25,7 +25,7 @@ use crate::text::problem::InputErrors;
 use crate::text::yaml::Node;
 use nodes::GroupByNode;
 pub(super) use observed_objects::{drop_aws_responses, drop_nodes_of_group};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 pub(super) use three_way_merge::is_equivalent;
 
 pub(super) const BEFORE: usize = 0;

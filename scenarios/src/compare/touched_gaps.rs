@@ -10,8 +10,8 @@ use super::unsimulated_changes::has_same_content;
 use crate::tables::imported::Imported;
 use crate::tables::object_references::ReferenceKind;
 use crate::tables::tree::{Item, Node};
-use sim_eks::internal::SettingGroup;
-use sim_kernel::internal::SortedSet;
+use sim_eks::objects::SettingGroup;
+use sim_kernel::SortedSet;
 
 /// The keys of a workload that say neither where its pods fit nor what they need there.
 const SOFTWARE_KEYS: &str =
@@ -58,7 +58,6 @@ pub(super) fn edits_selector_of_unread_pods(sides: &ComparisonInputs<'_>, import
 
 impl Comparison {
     /// Returns whether the effect of the change may depend on these settings. None stands for any.
-    #[doc(hidden)]
     pub fn depends_on(&self, settings: &[SettingGroup]) -> bool {
         let settings = if settings.is_empty() { &[SettingGroup::Topology] } else { settings };
         self.scenario_trees.is_none()
@@ -68,7 +67,6 @@ impl Comparison {
 
     /// Returns whether the change may harm a workload that is not in the input: it changes the cluster, or takes away
     /// something that the workload may use.
-    #[doc(hidden)]
     pub fn may_harm_unread_workloads(&self) -> bool {
         let is_own_matter = |edit: &Edit| match edit.path_segments()[..] {
             ["deployments" | "jobs", _, "labels", ..] => false,

@@ -11,13 +11,13 @@ use super::scenario_trees::{ScenarioTrees, key_segment};
 use super::sides::ComparisonInputs;
 use super::unsimulated_changes::unsimulated_change;
 use super::{Comparison, UnsimulatedChange};
-use crate::load::{Extras, Request, load_model, load_model_at_rest};
+use crate::load::{Extras, Request, load_at_rest, load_model};
 use crate::read::terraform::{Action, ResourceChange};
 use crate::tables::imported::Imported;
 use crate::text::problem::InputErrors;
 use serde_json::Value;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::plan::NodeGroup;
 
 /// The scenario that provides the workloads, traffic and warm-up of every transition.
@@ -204,8 +204,7 @@ pub(super) fn find_transitions(
         || has_no_op_edits;
     // Load errors are ignored here. They are reported later, when a scenario is loaded with the old or the new cluster.
     let load = |side: Option<&Imported>| {
-        load_model_at_rest(side.filter(|_| may_have_any && !topics.contains(&EditTopic::ClusterFileKind))?, &[], None)
-            .ok()
+        load_at_rest(side.filter(|_| may_have_any && !topics.contains(&EditTopic::ClusterFileKind))?, &[], None).ok()
     };
     let (Some(trees), Some(before), Some(after)) =
         (&comparison.scenario_trees, load(comparison.before()), load(comparison.after()))

@@ -20,9 +20,8 @@ use crate::tables::tree::Node as Toml;
 use crate::text::quantity::parse_milli_units;
 use crate::text::yaml::{Node, Value};
 use ipnet::IpNet;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::Digest;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::{Digest, SortedMap, SortedSet};
 use std::net::IpAddr;
 
 /// The kinds whose objects change between two snapshots without user action.

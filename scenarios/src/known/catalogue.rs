@@ -3,15 +3,12 @@
 
 mod instances;
 mod kubernetes;
-pub(crate) mod prices;
+pub mod prices;
 mod regions;
 
-pub use instances::{InstanceType, SNAPSHOT, instance_type, instance_type_names, instance_types};
-pub(crate) use instances::{Reservations, mentions_reservations, predecessor_of_unknown_type};
-pub use kubernetes::{VERSIONS, VERSIONS_OF_EKS, daemon_sets};
-pub use prices::{OnDemand, PricingNotes, on_demand, price, spot_share};
+pub use instances::{InstanceType, SNAPSHOT, instance_type, instance_types};
+pub(crate) use instances::{Reservations, instance_type_names, mentions_reservations, predecessor_of_unknown_type};
+pub(crate) use kubernetes::{VERSIONS, VERSIONS_OF_EKS, daemon_sets};
+pub use prices::{OnDemand, PricingNotes};
+pub(crate) use prices::{on_demand, price};
 pub use regions::{Region, region, region_names};
-
-// An alias that keeps the released name of this type working.
-#[doc(hidden)]
-pub use prices::PricingNotes as Priced;

@@ -1,6 +1,6 @@
 //! The table of known software, parsed from `known.txt`. The file's first lines describe its format.
 
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::sync::LazyLock;
 
 /// An entry of `known.txt`, which describes one deployment mode of a piece of software. Unset fields are empty.
@@ -126,7 +126,7 @@ impl Row {
 
 /// Returns whether an image belongs to a known data store. For a workload that is defined in a scenario file rather
 /// than imported, the image is the only clue to its software.
-pub fn is_data_store_image(image: &str) -> bool {
+pub(crate) fn is_data_store_image(image: &str) -> bool {
     let mut names = ROWS.iter().filter(|row| !row.ports.is_empty()).flat_map(|row| &row.images);
     names.any(|name| strip_image_tag(image).ends_with(*name))
 }

@@ -9,8 +9,9 @@
 mod benchmarks;
 
 pub(crate) use benchmarks::ADD_ON_NAMESPACES;
-pub use benchmarks::{ARCHITECTURES, Architecture, SUITE, Suite, applications, change_of, fitted, is_application};
-pub use benchmarks::{node_upgrade_setting, settings_of_incident};
+pub use benchmarks::{
+    Architecture, SUITE, Suite, applications, change_of, fitted, node_upgrade_setting, settings_of_incident,
+};
 
 /// A built-in scenario.
 #[derive(Clone, Copy, Debug)]
@@ -36,14 +37,14 @@ macro_rules! built_in {
     };
 }
 
-const AZ_FAILURE: BuiltIn = built_in!(
-    "az-failure",
+const ZONE_OUTAGE: BuiltIn = built_in!(
+    "zone-outage",
     "A zone loses power",
     "One of three Availability Zones is down for 30 minutes. Which services and API clients are affected, and for how long?"
 );
 
 static LIBRARY: &[BuiltIn] = &[
-    AZ_FAILURE,
+    ZONE_OUTAGE,
     built_in!("steady-state", "Steady state", "Does every workload start, stay up and serve its requests?"),
     built_in!(
         "apiserver-crash",
@@ -367,8 +368,7 @@ static LIBRARY: &[BuiltIn] = &[
     ),
 ];
 
-/// The scenario `az-failure` under the name that an audit gives the same event. The manual uses this name.
-static ZONE_OUTAGE: BuiltIn = BuiltIn { name: "zone-outage", ..AZ_FAILURE };
+static FORMER_ZONE_OUTAGE: BuiltIn = BuiltIn { name: super::former_names::ZONE_OUTAGE, ..ZONE_OUTAGE };
 
 /// Returns the built-in scenarios that `ekssim scenarios` lists, each once.
 pub fn library() -> &'static [BuiltIn] {
@@ -387,10 +387,5 @@ pub fn find_built_in(name: &str) -> Option<&'static BuiltIn> {
     ]
     .into_iter()
     .flat_map(|list| list.iter());
-    LIBRARY.iter().chain([&ZONE_OUTAGE]).chain(study_scenarios).find(|built_in| built_in.name == name)
-}
-
-/// Returns the scenarios of benchmark suite 1.
-pub fn suite() -> &'static [BuiltIn] {
-    &benchmarks::SUITE_1
+    LIBRARY.iter().chain([&FORMER_ZONE_OUTAGE]).chain(study_scenarios).find(|built_in| built_in.name == name)
 }

@@ -12,10 +12,6 @@ use crate::resolve::scenario::explicit_input::ExplicitInput;
 use crate::text::problem::InputErrors;
 use sim_eks::Model;
 
-// Aliases that keep the released names of these types working.
-#[doc(hidden)]
-pub use {self::AppliedAssumption as Assumed, self::RangeBound as End};
-
 /// An uncertain parameter or an assumed input.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
@@ -174,7 +170,7 @@ pub fn of_model(
 
 impl Assumption {
     /// Formats the plausible range, such as `10s to 3m` or `as assumed, or Single`.
-    pub fn range(&self) -> String {
+    pub(crate) fn range(&self) -> String {
         match self.ends {
             [one, other] if one.value.starts_with(|first: char| first.is_ascii_digit()) => {
                 format!("{} to {}", one.value, other.value)

@@ -10,7 +10,7 @@ use sim_eks::Model;
 /// A one-hour scenario without faults or changes.
 pub(super) const IDLE_SCENARIO: &str = "duration = \"1h\"\n";
 
-/// The example cluster of the `az-failure` scenario. `ekssim check` uses this cluster if the user's files define only
+/// The example cluster of the `zone-outage` scenario. `ekssim check` uses this cluster if the user's files define only
 /// workloads.
 const EXAMPLE_CLUSTER: &str = r#"
 [cluster]
@@ -30,7 +30,7 @@ pub fn check_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<Model
 }
 
 /// Like [`check_scenario`], but checks imported files without a scenario, and ignores `request.scenario`. If the files
-/// define no cluster, the workloads are checked against the example cluster of the `az-failure` scenario.
+/// define no cluster, the workloads are checked against the example cluster of the `zone-outage` scenario.
 ///
 /// # Errors
 /// Same as [`crate::load_model`].

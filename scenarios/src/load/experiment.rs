@@ -8,7 +8,7 @@ use crate::tables::resource_ids::ResourceIds;
 use crate::tables::set_overrides::split_key_path;
 use crate::tables::tree::Item;
 use crate::text::problem::InputErrors;
-use sim_eks::internal::Diagnostic;
+use sim_eks::objects::Diagnostic;
 use std::path::Path;
 
 /// The scenario keys whose `--set` overrides are deferred until the experiment's faults and duration have been added.

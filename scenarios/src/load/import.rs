@@ -18,20 +18,11 @@ pub(crate) mod source_roots;
 mod summary;
 pub(crate) mod toml_writer;
 
-use crate::known::library::Architecture;
-use crate::read::cluster;
-use crate::read::eksctl;
-use crate::read::fields;
-use crate::read::files;
 use crate::read::files::InputItem;
 use crate::read::missing_workloads::WorkloadHint;
-use crate::read::mutating_policies;
-use crate::read::references;
-use crate::read::releases;
 use crate::read::repository::settings_files::{self, TomlKind};
 use crate::read::telemetry::Telemetry;
-use crate::read::terraform;
-use crate::read::workloads;
+use crate::read::{cluster, eksctl, fields, files, mutating_policies, references, releases, terraform, workloads};
 use crate::resolve::scenario::defects;
 use crate::tables::diagnostics::{Diagnostics, IgnoredField, Impact, Message};
 use crate::tables::imported::{EksctlSource, Imported};
@@ -45,9 +36,10 @@ use crate::text::environment::{Variables, filled_in};
 use crate::text::problem::{InputError, InputErrors};
 use crate::text::yaml::{Node, Redaction};
 pub use input_files::InputFiles;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Note;
-use sim_kernel::internal::CompactSort;
+use sim_eks::spec::NoteTopic;
+use sim_kernel::CompactSort;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -80,14 +72,6 @@ pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
 /// See [`import`].
 pub fn import_with_manifests(filenames: &Filenames<'_>) -> Result<(Imported, Manifests), InputErrors> {
     InputFiles::from(filenames).import_with_manifests()
-}
-
-/// Imports the user's files and merges them with a built-in architecture.
-///
-/// # Errors
-/// See [`import`].
-pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
-    InputFiles::from(filenames).import_into(architecture)
 }
 
 /// Removes the fields of an object that the importer neither reads nor reports. Importing the trimmed object gives the

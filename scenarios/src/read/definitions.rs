@@ -9,10 +9,8 @@ use super::releases::is_live;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, Value};
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Defect, DefectKind, Severity};
-use sim_kernel::Digest;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, Severity};
+use sim_kernel::{CompactSort, Digest, SortedMap};
 use std::path::{Path, PathBuf};
 
 const WORKLOAD_KINDS: [&str; 3] = ["Deployment", "StatefulSet", "Rollout"];

@@ -47,9 +47,9 @@ use crate::text::problem::{InputError, InputErrors, did_you_mean};
 use crate::text::source;
 use crate::text::yaml::{Node, parse_documents, truncate_for_message};
 use findings::Findings;
-use sim_eks::internal::closed_flows_of_nodes;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Cluster, CreationOptions, KubernetesVersion, Note};
+use sim_eks::preflight::closed_flows_of_nodes;
 use std::path::Path;
 
 /// The maximum size of an eksctl file, in MiB.
@@ -83,7 +83,7 @@ pub fn read(path: &Path) -> Result<ClusterFile, InputErrors> {
 ///
 /// # Errors
 /// See [`read`].
-pub fn read_with(path: &Path, variables: Option<Variables>) -> Result<ClusterFile, InputErrors> {
+pub(crate) fn read_with(path: &Path, variables: Option<Variables>) -> Result<ClusterFile, InputErrors> {
     parse(path, &read_with_substitution(path, variables)?)
 }
 
@@ -95,11 +95,10 @@ pub fn parse(file: &Path, text: &str) -> Result<ClusterFile, InputErrors> {
     Ok(parse_with_diagnostics(file, text)?.0)
 }
 
-/// Like [`read_with`], with the diagnostics from which the notes are written.
+/// Like `read_with`, with the diagnostics from which the notes are written.
 ///
 /// # Errors
 /// Same as [`read`].
-#[doc(hidden)]
 pub fn check_file(path: &Path, variables: Option<Variables>) -> Result<(ClusterFile, Vec<Diagnostic>), InputErrors> {
     parse_with_diagnostics(path, &read_with_substitution(path, variables)?)
 }

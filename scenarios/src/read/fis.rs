@@ -1,7 +1,7 @@
 //! Reads an experiment of AWS Fault Injection Service (FIS) as a scenario.
 //!
-//! [`document`] parses a template or a recorded experiment. [`schedule`] finds the time of each action, [`targets`]
-//! finds its resources in the user's cluster, and [`actions`] converts it to faults. The result is the same tables that
+//! `document` parses a template or a recorded experiment. `schedule` finds the time of each action, `targets`
+//! finds its resources in the user's cluster, and `actions` converts it to faults. The result is the same tables that
 //! a scenario file would have, with the lines of the experiment.
 //!
 //! Source: the AWS FIS User Guide, pages "Actions reference", "Targets" and "Use Systems Manager SSM documents".
@@ -27,7 +27,7 @@ use schedule::{ActionTimes, FIRST_ACTION_TIME};
 use settings::Settings;
 pub(crate) use settings::is_setting;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::{SimDuration, SimTime};
 use std::path::Path;

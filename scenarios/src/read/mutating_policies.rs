@@ -7,7 +7,7 @@ use super::terraform::text_in;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::spec::Spec;
 
 /// The API group of each policy engine, its kinds that can mutate, and the keys under which they say how.

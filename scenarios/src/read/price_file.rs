@@ -6,16 +6,12 @@ use crate::known::catalogue::{instance_type, instance_type_names};
 use crate::text::problem::{InputError, InputErrors, did_you_mean, quoted, truncated_input};
 use crate::text::source;
 use crate::text::source::table::{ERRORS_MAX, FileNote, NumberFormat, Row, Table, skipped_totals_warning};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Note;
 use sim_eks::quantity::counted;
 use sim_eks::{DECLARATIONS, Plan};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::Path;
-
-// An alias that keeps the name from earlier releases working.
-#[doc(hidden)]
-pub use self::CustomPrices as OwnPrices;
 
 /// Maximum file size in MiB. A file with every instance type is about 50 kB.
 const FILE_SIZE_MAX_MIB: u64 = 4;

@@ -35,8 +35,7 @@ use listings::Listings;
 pub(crate) use reporting::warn_of_broken_references;
 use services::Services;
 use sim_eks::objects::{Defect, Severity};
-use sim_kernel::Digest;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{Digest, SortedMap, SortedSet};
 use std::path::Path;
 
 /// An index of the objects read so far, with the objects and software that each one needs or provides.

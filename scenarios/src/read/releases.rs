@@ -9,9 +9,9 @@ use super::repository::{Found, walk};
 use crate::tables::diagnostics::{Diagnostics, MissingChart, UnrenderedSource};
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 
 const ARGO_CD_RENDER_COMMAND: &str = "helm template CHART, kustomize build PATH or argocd app manifests NAME";

@@ -3,8 +3,8 @@
 //! What it reads, a snapshot keeps. Pods and their controllers need a clock and counts, and are in `workloads`.
 //! Sources: the API references of Kubernetes, the Gateway API, KEDA, Karpenter, EKS, RDS and ElastiCache.
 
-use sim_eks::internal::DiagnosticKind::{self, FailedScaler, NotServing, UnhealthyStatus};
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind::{self, FailedScaler, NotServing, UnhealthyStatus};
+use sim_kernel::SortedMap;
 
 use super::references::text_at;
 use crate::tables::diagnostics::Diagnostics;

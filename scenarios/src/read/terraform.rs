@@ -58,8 +58,8 @@ use output::TranslationOutput;
 pub(crate) use parser::{PlanOrState, read};
 pub(crate) use prior_state::Action;
 pub(crate) use resources::without_root;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 pub use source::TerraformAssignment;
 pub(crate) use source::{
     ChartAddress, ChartValues, HelmRelease, OtherRoot, RootKind, RootRequest, SourceGap, SourceRoot,

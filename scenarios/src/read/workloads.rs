@@ -69,8 +69,7 @@ use crate::tables::table_builder::Table;
 use crate::text::yaml::{Node, parse_fragment};
 pub use addresses::AddressFinder;
 use addresses::AddressResolver;
-pub(crate) use addresses::is_data_mount;
-pub(crate) use addresses::names_a_host;
+pub(crate) use addresses::{is_data_mount, names_a_host};
 use autoscaling::PodAutoscalers;
 use bare_pods::BarePods;
 use buffered_diagnostics::{BufferedDiagnostics, display_name};
@@ -91,9 +90,8 @@ use registry::{
 };
 use std::path::Path;
 pub(crate) use timestamps::epoch_seconds;
-pub(crate) use traffic::is_sticky_annotation;
 pub use traffic::trim_istio_config;
-pub(crate) use traffic::{RouteSummary, RouteTarget, Routes};
+pub(crate) use traffic::{RouteSummary, RouteTarget, Routes, is_sticky_annotation};
 use update_strategy::WorkloadRefRollouts;
 use workload_health::WorkloadHealth;
 

@@ -21,7 +21,7 @@ use sim_eks::spec::{ServiceGraph, Spec};
 use sim_eks::{Model, Plan};
 
 /// The most pods that a cluster may grow to.
-pub const GROWN_PODS_MAX: u64 = 1_000_000;
+pub(crate) const GROWN_PODS_MAX: u64 = 1_000_000;
 /// The ratio of load to target up to which an HPA adds no pod. Source: the default of kube-controller-manager's
 /// `--horizontal-pod-autoscaler-tolerance`.
 const HPA_TOLERANCE: f64 = 1.1;

@@ -4,13 +4,13 @@
 //! taken to peak together. `measured::peak` raises measured usage, and `quiet_hour` is the other end of the day.
 
 use crate::resolve::growth::{GrowingWorkloads, RequestLoad, WorkloadGrowth};
-use sim_eks::internal::settled_sizes;
+use sim_eks::Model;
 use sim_eks::objects::{DailyLoad, HorizontalPodAutoscaler, Levels, Metric, MetricResource};
 use sim_eks::plan::traffic::Demand;
+use sim_eks::preflight::Capacity;
+use sim_eks::run::settled_sizes;
 use sim_eks::spec::Spec;
-use sim_eks::{Capacity, Model};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimDuration};
 
 /// The number of evenly spaced times at which a curve is read: each minute of a day.
 const SAMPLES: usize = 60 * DailyLoad::HOURS;

@@ -20,16 +20,12 @@ use crate::text::source::table::{
     parse_elapsed_nanos, skipped_totals_warning,
 };
 use crate::text::typed_quantity::{MemoryRole, check_memory, respell_cpu, respell_memory};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Note, PlannedWorkload, PodTrace, SchedulingConstraints, TracePod, WorkloadSettings};
 use sim_eks::quantity::{Resources, counted, show_duration};
 use sim_kernel::{Digest, SimDuration, SimTime};
 use std::collections::BTreeMap;
 use std::path::Path;
-
-// An alias that keeps the name from earlier releases working.
-#[doc(hidden)]
-pub use self::ParsedTrace as Read;
 
 /// The maximum size of a trace file in MiB, which is enough for about ten million pods.
 const TRACE_FILE_SIZE_MAX_MIB: u64 = 512;
@@ -90,7 +86,12 @@ pub fn read(path: &Path, end: SimTime, first_shape: u32) -> Result<ParsedTrace, 
 ///
 /// # Errors
 /// Same as [`read`].
-pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) -> Result<ParsedTrace, InputErrors> {
+pub(crate) fn read_window(
+    path: &Path,
+    window: Window,
+    end: SimTime,
+    first_shape: u32,
+) -> Result<ParsedTrace, InputErrors> {
     read_with_diagnostics(path, window, end, first_shape).map(|(trace, _)| trace)
 }
 

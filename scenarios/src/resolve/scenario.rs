@@ -16,10 +16,10 @@
 //! `objects` reads the Kubernetes settings that are stored outside the `Plan`, `steps` reads the faults and changes,
 //! and `parameter_values` reads the parameters.
 
-pub(crate) mod accepted_file;
+pub mod accepted_file;
 mod allocatable;
-pub(crate) mod api_load;
-pub(crate) mod architecture;
+pub mod api_load;
+pub mod architecture;
 mod assembly;
 pub(crate) mod autoscaler;
 mod billing;
@@ -33,7 +33,7 @@ mod dependencies;
 mod deployment_index;
 pub(crate) mod eksctl_tables;
 mod example_balancers;
-pub(crate) mod example_pods;
+pub mod example_pods;
 pub(crate) mod explicit_input;
 mod fargate;
 mod growth;
@@ -45,14 +45,14 @@ mod jobs;
 mod limit_objectives;
 mod load_start;
 pub(crate) mod measured;
-pub(crate) mod metrics_server;
+pub mod metrics_server;
 pub(crate) mod network;
 pub(crate) mod node_group_discovery;
-pub(crate) mod node_pools;
+pub mod node_pools;
 mod objectives;
 mod objects;
 mod observed_nodes;
-pub(crate) mod own_cluster;
+pub mod own_cluster;
 pub(crate) mod parameter_values;
 mod plausibility;
 pub(crate) mod pod_lifecycle;
@@ -73,10 +73,8 @@ mod variants;
 mod wall_clock;
 mod warm_up;
 mod webhooks;
-pub(crate) mod workload;
+pub mod workload;
 
-#[doc(hidden)]
-pub use crate::compat::scenario::*;
 use crate::tables::fields::{Errors, Fields, FlattenedEntry};
 use crate::tables::set_overrides::KeyOverride;
 use crate::tables::tree::{Item, Line};
@@ -88,7 +86,7 @@ pub(crate) use catalogue_warnings::version_support_warning;
 use eksctl_tables::Translation;
 pub(crate) use inputs::{Hooks, ImportedTables, Overrides, ScenarioSource};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::CreationOptions;
 use sim_kernel::SimDuration;
 pub(crate) use source_positions::SourcePositions;
@@ -96,11 +94,6 @@ use std::path::PathBuf;
 pub use trace_request::TraceRequest;
 use variants::PlanRole;
 pub use warm_up::share_default_warm_up;
-
-/// Kubernetes CPU and memory quantities, such as `500m`, `0.5` and `2Gi`, as exact integers.
-pub mod quantity {
-    pub use crate::text::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
-}
 
 /// The longest duration of a run.
 const DURATION_MAX: SimDuration = SimDuration::from_secs(31 * 86_400);

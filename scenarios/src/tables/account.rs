@@ -1,7 +1,7 @@
 //! The account of an input. Each entry point, hop, maker of pods, volume and host of a known kind has exactly one fate.
 
 use crate::tables::tree::Line;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// What becomes of something in the input. Of two fates, the first in this order holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,9 +4,9 @@
 use crate::tables::account::Account;
 use crate::tables::manifests::{Manifest, RenderedSource};
 use crate::tables::tree::Line;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Effect, ListStyle, short_list};
-use sim_eks::objects::Defect;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Defect, Diagnostic, DiagnosticKind, Effect};
+use sim_kernel::{SortedMap, SortedSet};
 use std::sync::Arc;
 
 /// The errors, warnings and assumptions of an import.
@@ -133,7 +133,7 @@ impl Diagnostics {
     }
 
     #[cfg(test)]
-    pub fn warning_messages(&self) -> Vec<Message> {
+    pub(crate) fn warning_messages(&self) -> Vec<Message> {
         self.warnings
             .iter()
             .map(|(line, it)| Message { line: *line, subject: it.field.clone(), text: it.text.clone() })

@@ -14,7 +14,6 @@ macro_rules! keys {
     };
 }
 
-mod aliases;
 mod api_load;
 mod calls;
 mod cluster;
@@ -39,7 +38,7 @@ mod top_level;
 mod traffic;
 mod workload;
 
-pub(crate) use aliases::alternative_name;
+use crate::known::former_names::KeyNames;
 pub(crate) use cluster::{DEFAULT_REGION, NODE_GROUP};
 pub(crate) use service_limits::NORMAL_OPERATION;
 pub(crate) use steps::{CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, TIMING_KEYS};
@@ -62,13 +61,22 @@ pub(crate) struct TableSchema {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Key {
     pub name: &'static str,
-    /// An alternative name that is accepted for compatibility.
+    /// The former name, which stored files may have.
     pub alias: Option<&'static str>,
     pub kind: ValueType,
     /// The behavior if the key is absent.
     pub if_absent: IfAbsent,
     /// The key's description.
     pub description: &'static str,
+}
+
+const fn key_with_alias(
+    [name, alias]: KeyNames,
+    kind: ValueType,
+    if_absent: IfAbsent,
+    description: &'static str,
+) -> Key {
+    Key { name, alias: Some(alias), kind, if_absent, description }
 }
 
 /// The behavior if a key is absent.

@@ -4,15 +4,14 @@
 use super::fields::Fields;
 use super::table_builder::Table;
 use super::tree::Line;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic, SettingGroup};
+use crate::known::former_names::TRAFFIC_WARNING_KIND;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::plan::{Note, NoteKind};
+use sim_eks::spec::NoteTopic;
 
 /// The name of each kind of note in a scenario file.
 const NOTE_KINDS: [(&str, NoteKind); 3] =
     [("assumed", NoteKind::Filled), ("not-modelled", NoteKind::NotModelled), ("warning", NoteKind::Warning)];
-
-/// The `kind` that earlier releases gave to a note that is a warning only if the scenario has application traffic.
-const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
 
 /// The `Note::place` value of the warnings about skipped files in an input directory.
 pub const SKIPPED_FILE_PLACE: &str = "-f";

@@ -6,7 +6,8 @@ use crate::tables::resource_ids::ResourceIds;
 use crate::tables::terraform_addresses::{TerraformAddresses, attributes_of_key};
 use crate::tables::tree::{Item, Line};
 use crate::text::problem::{InputError, InputErrors};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Memo};
+use sim_eks::model::Memo;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Note;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -83,27 +84,18 @@ impl Imported {
     }
 
     /// Returns the fate of each entry point, hop, maker of pods, volume and host of a known kind.
-    #[doc(hidden)]
     pub fn account(&self) -> &[AccountEntry] {
         &self.account
     }
 
     /// Returns the note that counts the files of other tools in the directories.
-    #[doc(hidden)]
     pub fn other_files(&self) -> Option<&Diagnostic> {
         self.other_files.as_ref()
     }
 
     /// Returns the errors of the objects in a directory that are invalid as they are written, and were left out.
-    #[doc(hidden)]
     pub fn invalid_objects(&self) -> &[InputError] {
         &self.invalid_objects
-    }
-
-    /// Returns whether the files show harm or contradict each other.
-    #[doc(hidden)]
-    pub fn has_defects(&self) -> bool {
-        self.tables.get("defects").is_some()
     }
 
     /// Returns the paths of the imported files, as the user gave them on the command line.
@@ -126,19 +118,13 @@ impl Imported {
         Some(argument.into())
     }
 
-    /// Returns the file and address of the Terraform resource that defines a node group, if any.
-    pub fn resource_of_group(&self, group: &str) -> Option<String> {
-        self.terraform_place_of_group(group, "")
-    }
-
     /// Returns the tfvars files that the chosen environment gave to its Terraform source.
-    #[doc(hidden)]
     pub fn variable_files(&self) -> &[PathBuf] {
         &self.addresses.variable_files
     }
 
-    /// Like [`Self::resource_of_group`]. For source, returns the line that sets a key of the group.
-    #[doc(hidden)]
+    /// Returns the file and address of the Terraform resource that defines a node group, if any. For source, returns
+    /// the line that sets a key of the group.
     pub fn terraform_place_of_group(&self, group: &str, key: &str) -> Option<String> {
         let groups = self.tables.get("cluster")?.list("node_groups")?;
         self.terraform_resource_at(groups.iter().find(|table| table.text("name") == Some(group))?.get("min")?.line, key)

@@ -5,7 +5,7 @@ pub(crate) mod value;
 
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::cmp::Ordering;
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;

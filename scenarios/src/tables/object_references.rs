@@ -4,8 +4,9 @@
 //! likely, however, if the same reference resolved before a change. `ekssim diff` looks for that case.
 
 use crate::tables::tree::Line;
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The maximum number of referring objects that are listed in a message about a broken reference.
 pub(crate) const LISTED_SOURCES_MAX: usize = 3;

@@ -15,9 +15,9 @@ use super::tree::{self, Entry, Item, Line, Node};
 use crate::known::catalogue;
 use crate::text::problem::{did_you_mean, quoted};
 pub(crate) use path::split_key_path;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::parameters::declaration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The scenario lists whose entries come from separate documents. The importer sorts them by name.
 pub(crate) const SORTED_LISTS: [&str; 13] = [

@@ -2,7 +2,7 @@
 
 use super::format::{IfAbsent, SCENARIO, TableSchema, ValueType};
 use super::tree::{Entry, Item, Line, Node};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// A TOML table of a scenario that is being built. Each key records the input line that its value came from.
 #[derive(Clone, Debug, PartialEq)]

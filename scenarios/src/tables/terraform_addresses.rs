@@ -4,7 +4,7 @@
 //! each resource a synthetic line number. Messages show the resource address instead of that number.
 
 use crate::tables::tree::Line;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 

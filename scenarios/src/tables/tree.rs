@@ -1,8 +1,8 @@
 //! A parsed TOML document that keeps the line number of every value and the original order of the keys.
 
-use super::format::alternative_name;
+use crate::known::former_names::other_name_of_key;
 use crate::text::problem::{copy_paste_hint, quoted, truncated_input};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use toml::de::{DeTable, DeValue};
 
 /// A source position: a line in one of the scenario's files.
@@ -180,7 +180,7 @@ fn kind_value(entries: &[Entry]) -> Option<&str> {
 /// table is read.
 fn merge_entries(base: &[Entry], overrides: &[Entry]) -> Vec<Entry> {
     let base_by_key: SortedMap<&str, &Entry> = base.iter().map(|entry| (entry.key.as_str(), entry)).collect();
-    let spellings = overrides.iter().flat_map(|entry| [Some(entry.key.as_str()), alternative_name(&entry.key)]);
+    let spellings = overrides.iter().flat_map(|entry| [Some(entry.key.as_str()), other_name_of_key(&entry.key)]);
     let overridden: SortedSet<&str> = spellings.flatten().collect();
     let kept = base.iter().filter(|entry| !overridden.contains(entry.key.as_str())).cloned();
     let merged = overrides.iter().map(|entry| match base_by_key.get(entry.key.as_str()) {

@@ -5,7 +5,7 @@
 //! decide the version, zonal shift, endpoint access, zones and VPC.
 
 use super::tree::{Item, Line, Node};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// How far a value of the dump is trusted, compared with the file's.
 #[derive(Clone, Copy, PartialEq)]

@@ -3,8 +3,8 @@
 
 use super::set_overrides::derived_keys::merge_workload_change;
 use super::tree::{Entry, Item, Line, Node};
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::SortedMap;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::SortedMap;
 
 /// The lists whose entries are merged by name. For any other list, the variant's version replaces the scenario's
 /// version.

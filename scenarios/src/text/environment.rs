@@ -6,7 +6,7 @@ pub type Variables = fn(&str) -> Option<String>;
 /// Replaces each placeholder whose variable is set. A placeholder whose variable is unset stays unchanged and is not an
 /// error here, because it may be a variable of an embedded shell script. If such a placeholder stands for a required
 /// value, the parser reports it later.
-pub fn filled_in(text: &str, variables: Variables) -> String {
+pub(crate) fn filled_in(text: &str, variables: Variables) -> String {
     let mut filled = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('$') {

@@ -1,6 +1,6 @@
 //! Input errors with their file, line and field, and helpers for their messages.
 
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::fmt;
 use std::path::{Path, PathBuf};
 

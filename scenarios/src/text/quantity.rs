@@ -27,7 +27,7 @@ const SUFFIXES: [(&str, u128); 14] = [
 ///
 /// # Errors
 /// Returns a description of the valid formats if the text is not a valid CPU quantity.
-pub fn parse_cpu(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_cpu(text: &str) -> Result<u64, String> {
     let allowed = "a CPU quantity such as 250m, 0.5 or 2 (precision 1m)";
     let (amount, exact) = parse_milli_units(text).ok_or(allowed)?;
     let milli = u64::try_from(amount).ok().filter(|_| exact).ok_or(allowed)?;
@@ -38,18 +38,18 @@ pub fn parse_cpu(text: &str) -> Result<u64, String> {
 ///
 /// # Errors
 /// Returns a description of the valid formats if the text is not a valid memory quantity.
-pub fn parse_memory(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_memory(text: &str) -> Result<u64, String> {
     let (amount, _) = parse_milli_units(text).ok_or("a memory quantity such as 256Mi, 2Gi or 1500M")?;
     u64::try_from(amount.div_ceil(1_000 * MIB)).map_err(|_| "less than 16 exbibytes".to_owned())
 }
 
-/// Formats millicores as a Kubernetes quantity such as `250m` or `2`. [`parse_cpu`] parses the result to the same
+/// Formats millicores as a Kubernetes quantity such as `250m` or `2`. `parse_cpu` parses the result to the same
 /// value.
 pub fn show_cpu(milli_cpu: u64) -> String {
     if milli_cpu.is_multiple_of(1_000) { (milli_cpu / 1_000).to_string() } else { format!("{milli_cpu}m") }
 }
 
-/// Formats MiB as a Kubernetes quantity such as `256Mi` or `2Gi`. [`parse_memory`] parses the result to the same value.
+/// Formats MiB as a Kubernetes quantity such as `256Mi` or `2Gi`. `parse_memory` parses the result to the same value.
 pub fn show_memory(memory_mib: u64) -> String {
     if memory_mib > 0 && memory_mib.is_multiple_of(1_024) {
         format!("{}Gi", memory_mib / 1_024)

@@ -7,9 +7,9 @@
 use super::problem::truncated_input;
 use super::quantity::{parse_cpu, parse_memory, parse_milli_units};
 use super::source::table::NumberFormat;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_kernel::SimDuration;
-use sim_kernel::internal::duration_text::{parse_compact_duration, parse_typed_duration, time_unit};
+use sim_kernel::duration_text::{parse_compact_duration, parse_typed_duration, time_unit};
 
 const MIB: u128 = 1 << 20;
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
@@ -244,7 +244,8 @@ mod tests {
 
     #[test]
     fn tiny_memory_is_judged_by_its_unit_and_role() {
-        use {DiagnosticKind::*, MemoryRole::*};
+        use DiagnosticKind::*;
+        use MemoryRole::*;
         for (text, role, expected) in [
             ("8000m", Request, Some(MissingUnit)),
             ("512", Other, Some(MissingUnit)),

@@ -1,6 +1,6 @@
 //! Finds names by the words of a query, in the names themselves and in their descriptions.
 
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The most words of a query that count. The limit bounds the cost of a search.
 const QUERY_WORDS_MAX: usize = 8;

@@ -20,10 +20,10 @@ mod eksctl;
 mod helm_values;
 mod kustomize;
 mod load_balancers;
-pub(crate) mod manifest_diff;
+pub mod manifest_diff;
 mod manual_steps;
 mod policies;
-pub(crate) mod sources;
+pub mod sources;
 mod terraform;
 mod unified_diff;
 mod workload;
@@ -78,8 +78,7 @@ pub struct Patches {
     pub notes: Vec<String>,
     /// The number of Secrets, and of values that may be secret, omitted from [`COPY`].
     pub secrets_left_out: usize,
-    /// What the unified diffs cover. Not part of the API.
-    #[doc(hidden)]
+    /// What the unified diffs cover.
     pub diffs: manifest_diff::Diffs,
 }
 
@@ -112,8 +111,7 @@ impl Patches {
         Patches::generate(request, extras, manifests, changes, after, true)
     }
 
-    /// Like [`Patches::new`], without [`COPY`] and the kustomization that uses it. Not part of the API.
-    #[doc(hidden)]
+    /// Like [`Patches::new`], without [`COPY`] and the kustomization that uses it.
     pub fn without_copy(
         request: &Request<'_>,
         extras: Extras<'_>,

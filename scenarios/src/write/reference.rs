@@ -95,7 +95,7 @@ fn markdown_link(text: &str, address: Option<&str>) -> String {
 fn metrics_page() -> String {
     let mut page = "# Metrics
 
-This page lists every metric of a run. `ekssim reference measures` prints it. An objective sets a target for a metric, such as
+This page lists every metric of a run. `ekssim reference metrics` prints it. An objective sets a target for a metric, such as
 `\"nodes.deleted\" = \"<= 3\"`, and `ekssim explain NAME` shows how to write one. The report has each metric's mean and confidence interval
 across replications.
 "

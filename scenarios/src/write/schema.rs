@@ -5,14 +5,13 @@ use crate::resolve::scenario::parameter_values::{group_of, parameter_groups};
 use crate::tables::format::{COMMON_STEP_KEYS, IfAbsent, Key, SCENARIO, TableSchema, ValueType};
 use crate::write::explain::confidence_name;
 use serde_json::{Map, Value, json};
-use sim_eks::measures;
 use sim_eks::quantity::Tier;
 use sim_eks::record::{
     AUTO_MODE_MEASURES, BALANCED_MEASURES, CLIENT_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES,
     REPLICA_MEASURES, SERVICE_MEASURES, WORKLOAD_MEASURES,
 };
-use sim_eks::{DECLARATIONS, Declaration};
-use sim_kernel::internal::SortedSet;
+use sim_eks::{DECLARATIONS, Declaration, measures};
+use sim_kernel::SortedSet;
 
 const DURATION_PATTERN: &str = r"^\s*([Pp][0-9DdTtHhMmSs.]+|0|(([0-9]+\.?[0-9]*|\.[0-9]+)\s*[A-Za-zµμ]+\s*)+)$";
 const CPU_PATTERN: &str = r"^\s*[0-9.][0-9., ]*([eE][+-]?[0-9]+|[A-Za-z]+)?\s*$";

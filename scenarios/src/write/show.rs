@@ -11,11 +11,10 @@ use crate::resolve::scenario::network::format_inbound_rule;
 use crate::resolve::scenario::parameter_values::group_of;
 use crate::text::quantity::{show_cpu, show_memory};
 use crate::write::explain::{confidence_name, parameter_origin};
-use sim_eks::internal::is_unknown_address;
 use sim_eks::objects::InstanceSettings;
 use sim_eks::plan::{
     Amount, Cluster, Connection, DisruptionBudget, NodeGroup, Note, NoteKind, PlannedWorkload, RouteTarget, Selection,
-    Toleration, WorkloadKind, ZoneId,
+    Toleration, WorkloadKind, ZoneId, is_unknown_address,
 };
 use sim_eks::prices::Quote;
 use sim_eks::quantity::{counted, show_duration};
@@ -24,11 +23,6 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// Renders all inputs of a run: the cluster, workloads, faults, changes, parameters and notes. Each parameter is shown
 /// with its value, where it was set, and the source and confidence of its default.
-pub fn show(plan: &Plan) -> String {
-    show_model(&Model::from(plan.clone()))
-}
-
-/// Renders all inputs of a run as [`show`] does, and also the model's Kubernetes objects.
 pub fn show_model(model: &Model) -> String {
     let plan = &model.plan;
     let mut page = TextOutput { text: format!("{}: {}\n{}\n", plan.scenario, plan.title, plan.question) };

@@ -33,16 +33,13 @@ mod types;
 mod unknown;
 mod value;
 
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::boundary::{Access, is_git_metadata, normalized};
-    pub use crate::configuration::{Outline, Variable, is_configuration_file};
-    pub use crate::evaluator::{
-        Assignment, Evaluation, Gap, Inputs, Instance, NO_MODULE_SOURCE, REGION_VARIABLE, Root, STACK_BYTES,
-        StateNames, WORKSPACE_VARIABLE, evaluate, is_automatic_variables_file,
-    };
-    pub use crate::schema::{Change, Omitted, attributes_of, computed_default};
-    pub use crate::sources::{Host, Position, Sources};
-    pub use crate::unknown::{MADE_UP, Reason, SECRET, Unknown};
-    pub use crate::value::{Data, Value};
-}
+pub use boundary::{Access, is_git_metadata, normalized};
+pub use configuration::{Outline, Variable, is_configuration_file};
+pub use evaluator::{
+    Assignment, Evaluation, Gap, Inputs, Instance, NO_MODULE_SOURCE, REGION_VARIABLE, Root, STACK_BYTES, StateNames,
+    WORKSPACE_VARIABLE, evaluate, is_automatic_variables_file,
+};
+pub use schema::{Change, Omitted, attributes_of, computed_default};
+pub use sources::{Host, Position, Sources};
+pub use unknown::{MADE_UP, Reason, SECRET, Unknown};
+pub use value::{Data, Value};

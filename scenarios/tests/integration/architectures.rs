@@ -2,7 +2,7 @@
 
 use scenarios::{Extras, Filenames, Request, import, load_model};
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::NodeGroup;
 
 const WEB: &str = "[[deployments]]\nname = 'web'\nreplicas = 2\n";

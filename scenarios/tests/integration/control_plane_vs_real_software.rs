@@ -9,7 +9,7 @@ use flate2::read::GzDecoder;
 use serde::Deserialize;
 use std::{fs, io};
 
-const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/real-software/control-plane");
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/real-software/control-plane");
 const CASES: [&str; 6] = [
     "kill-api-server",
     "freeze-api-server",

@@ -1,13 +1,14 @@
 //! Tests scenarios on user-supplied clusters: default workloads, missing prerequisites and lint warnings.
 
+use crate::load;
 use crate::sweeps::sweep_length;
-use scenarios::{Request, library, load};
+use scenarios::{Request, library};
 use sim_eks::Plan;
 use sim_eks::plan::{Change, NoteKind};
 use std::path::Path;
 
 fn test_data_path(name: &str) -> String {
-    format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/data/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Loads a built-in scenario with the cluster from an eksctl file in the test data.

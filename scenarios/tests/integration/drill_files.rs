@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use scenarios::InputErrors;
 use scenarios::drill::Observations;
-use sim_eks::internal::Transition::{self, *};
+use sim_eks::recorder::Transition::{self, *};
 
 /// 2026-03-01T12:00:00Z.
 const NOON_S: f64 = 1_772_366_400.0;

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the path of a test data file.
 fn data_path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/eksctl").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data/eksctl").join(name)
 }
 
 /// Reads an eksctl file from the test data, and panics if it is invalid.

@@ -4,8 +4,8 @@
 use crate::manifest_helpers::{deployment, nodes};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use scenarios::internal::{experiment_clock, import_experiment};
-use scenarios::{Extras, Filenames, Request};
+use scenarios::fis::experiment_clock;
+use scenarios::{Extras, Filenames, Request, import_experiment};
 use serde_json::{Value, json};
 use std::fs;
 
@@ -311,7 +311,7 @@ fn recorded_experiment_uses_its_own_times() {
 
 #[test]
 fn example_cluster_is_announced_and_settings_reach_the_faults() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/shop/zone-drill.json");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/shop/zone-drill.json");
     let sets = ["faults.stop-nodes.at=7m".to_owned()];
     let request = Request { scenario: path, cluster: None, sets: &sets, still: false };
     let model = scenarios::load_model(&request, Extras::default()).expect("the example is valid");

@@ -3,7 +3,8 @@
 //! timeline when simultaneous events are reordered.
 
 use crate::fault_and_change_generator::{append_if_valid, random_kind};
-use scenarios::{Request, load};
+use crate::load;
+use scenarios::Request;
 use sim_eks::plan::Plan;
 use sim_eks::{DECLARATIONS, Record, Run};
 use sim_kernel::{Draw, RunKey, StreamId};

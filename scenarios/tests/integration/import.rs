@@ -1,17 +1,17 @@
 //! Tests that imported files give the same simulation input, whether they are loaded directly or first saved as a
 //! scenario file.
 
-use scenarios::{Extras, Filenames, Imported, Request, import, library, load_at_rest, load_with};
+use scenarios::{Extras, Filenames, Imported, Request, import, library, load_at_rest, load_model};
 use sim_eks::Plan;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 fn data_path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data").join(name)
 }
 
 fn example_cluster() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/cluster.yaml")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/cluster.yaml")
 }
 
 fn import_paths(paths: &[PathBuf]) -> Imported {
@@ -22,7 +22,7 @@ fn import_paths(paths: &[PathBuf]) -> Imported {
 fn load_scenario(scenario: &str, imported: &Imported) -> Result<Plan, String> {
     let request = Request { scenario, cluster: None, sets: &[], still: false };
     let extras = Extras { imported: Some(imported), ..Extras::default() };
-    load_with(&request, extras).map_err(|errors| errors.to_string())
+    load_model(&request, extras).map(|model| model.plan).map_err(|errors| errors.to_string())
 }
 
 #[test]

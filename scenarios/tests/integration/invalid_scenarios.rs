@@ -1,8 +1,9 @@
 //! Tests invalid input. Each file in `tests/data/wrong` has one problem, and must give one error with a line number and
 //! a suggested fix.
 
+use crate::load;
 use proptest::prelude::*;
-use scenarios::{InputErrors, Request, library, load};
+use scenarios::{InputErrors, Request, library};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -538,7 +539,7 @@ const INVALID_FILES: &[(&str, usize, &str)] = &[
 ];
 
 fn corpus_directory() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/wrong")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data/wrong")
 }
 
 fn scratch_path(name: &str) -> PathBuf {
@@ -735,7 +736,10 @@ fn pod_trace_errors(text: &str) -> String {
     let path = std::env::temp_dir().join(format!("ekssim-trace-{}-{}.csv", std::process::id(), text.len()));
     std::fs::write(&path, text).expect("a file");
     let request = Request { scenario: "az-failure", cluster: None, sets: &[], still: false };
-    let errors = scenarios::load_with_pods(&request, Some(&path)).expect_err("an invalid trace").to_string();
+    let pods = scenarios::TraceRequest { file: Some(&path), ..Default::default() };
+    let errors = scenarios::load_model(&request, scenarios::Extras { pods, ..Default::default() })
+        .expect_err("an invalid trace")
+        .to_string();
     std::fs::remove_file(&path).expect("the file exists");
     errors
 }

@@ -1,7 +1,7 @@
 //! Tests the recognition of known software, the PodDisruptionBudgets that operators create, and assumed replica counts.
 
 use crate::manifest_helpers::{load, load_with_sets, metric, nodes, run};
-use scenarios::internal::ReplicaSafety;
+use scenarios::replica_safety::ReplicaSafety;
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::objects::{Availability, MoreReplicas, Software};

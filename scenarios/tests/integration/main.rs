@@ -66,3 +66,8 @@ mod traffic_from_metrics;
 mod typed_quantities;
 mod valid_scenarios;
 mod warnings;
+
+/// Loads the plan of a request that has no further inputs.
+fn load(request: &scenarios::Request<'_>) -> Result<sim_eks::Plan, scenarios::InputErrors> {
+    scenarios::load_model(request, scenarios::Extras::default()).map(|model| model.plan)
+}

@@ -1,6 +1,6 @@
 //! Importing Nodes, NodePools and node autoscalers from the user's files into the model.
 
-use scenarios::{Filenames, import, load_model_at_rest};
+use scenarios::{Filenames, import, load_at_rest};
 use sim_eks::Model;
 use sim_eks::objects::{DisruptionReason, NodeBudget};
 use sim_eks::plan::{Amount, NodeGroup, NoteKind};
@@ -22,7 +22,7 @@ pub fn import_model(manifests: &str, sets: &[&str]) -> Model {
     let imported =
         import(&Filenames { paths: &paths, ..Filenames::default() }).unwrap_or_else(|errors| panic!("{errors}"));
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
-    load_model_at_rest(&imported, &sets, None).unwrap_or_else(|errors| panic!("{errors}"))
+    load_at_rest(&imported, &sets, None).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 /// Returns a Node manifest with extra labels and `spec` fields.

@@ -7,7 +7,7 @@ mod properties;
 mod scheduling;
 mod volumes;
 
-use scenarios::{Filenames, Imported, import, load_model_at_rest};
+use scenarios::{Filenames, Imported, import, load_at_rest};
 use sim_eks::Model;
 use sim_eks::objects::PodTemplate;
 use sim_eks::plan::{NoteKind, PlannedWorkload};
@@ -67,7 +67,7 @@ fn try_import_model(manifests: &str, sets: &[&str]) -> Result<Model, String> {
     let files = [("app.yaml", manifests), ("cluster.yaml", CLUSTER)];
     let (imported, _folder) = try_import(&files[..if manifests.contains("kind: Node,") { 1 } else { 2 }])?;
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
-    load_model_at_rest(&imported, &sets, None).map_err(|errors| format!("{errors}\n{}", imported.scenario()))
+    load_at_rest(&imported, &sets, None).map_err(|errors| format!("{errors}\n{}", imported.scenario()))
 }
 
 fn model_with_overrides(manifests: &str, sets: &[&str]) -> Model {

@@ -1,6 +1,6 @@
 //! Reading pod traces in various CSV dialects, and selecting a time window from a trace.
 
-use scenarios::{Request, TraceRequest, load_with_trace};
+use scenarios::{Extras, Request, TraceRequest, load_model};
 use sim_eks::Plan;
 use sim_eks::plan::{NoteKind, PodTrace};
 use sim_kernel::{SimDuration, SimTime};
@@ -17,7 +17,9 @@ fn read_trace_window(trace: &[u8], from: Option<u64>, length: Option<u64>) -> Re
     file.write_all(trace).expect("written");
     let [from, length] = [from, length].map(|seconds| seconds.map(SimDuration::from_secs));
     let pods = TraceRequest { file: Some(file.path()), from, length };
-    load_with_trace(&request(), &pods).map_err(|errors| errors.to_string())
+    load_model(&request(), Extras { pods, ..Extras::default() })
+        .map(|model| model.plan)
+        .map_err(|errors| errors.to_string())
 }
 
 fn read(trace: &[u8]) -> Result<Plan, String> {

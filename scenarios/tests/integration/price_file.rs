@@ -1,7 +1,8 @@
 //! Tests reading custom price files in the CSV dialects that spreadsheets export.
 
+use crate::load;
+use scenarios::Request;
 use scenarios::price_file::{CustomPrices, read};
-use scenarios::{Request, load};
 use std::io::Write;
 
 const PLAIN_CSV: &str = "instance_type,usd_per_hour\nm5.large,0.081\nnat_gateway_hour,0.04\n";

@@ -4,7 +4,7 @@ use super::manifest_helpers::{
     HOSTNAME_LABEL, ZONE_LABEL, ZONE_OUTAGE, container, deployment, load, metric, nodes, run, spread_constraint,
 };
 use serde_json::{Value, json};
-use sim_eks::{Obstacle, fits_no_node, unschedulable_at_start};
+use sim_eks::preflight::{Obstacle, fits_no_node, unschedulable_at_start};
 
 const IDLE_SCENARIO: &str = "duration = \"1m\"\n";
 

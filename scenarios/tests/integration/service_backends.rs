@@ -376,7 +376,7 @@ fn snapshot_keeps_the_backends_of_custom_routes_but_no_host() {
     let spec = json!({"virtualhost": {"fqdn": "hidden.example"}, "routes": [{"services": [{"name": "a"}]}]});
     let rule = json!({"match": "Host(`hidden.example`)", "services": [{"name": "b"}]});
     let mut routes = [http_proxy("root", spec), traefik("IngressRoute", "other", json!({"routes": [rule]}))];
-    routes.iter_mut().for_each(|route| scenarios::internal::Redactor::default().redact_and_trim(route));
+    routes.iter_mut().for_each(|route| scenarios::redact::Redactor::default().redact_and_trim(route));
     assert!(!json!(routes).to_string().contains("hidden"));
     let model = model_with_routes(&routes, "");
     assert_eq!(public_services(&model), ["a", "b"]);

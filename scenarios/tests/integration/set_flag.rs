@@ -1,10 +1,11 @@
 //! `--set` can override every key of a scenario, whether the cluster is defined in the scenario or in an eksctl file.
 
-use scenarios::{Request, load};
+use crate::load;
+use scenarios::Request;
 use sim_eks::Plan;
 use std::path::Path;
 
-const CLUSTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/cluster.yaml");
+const CLUSTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/cluster.yaml");
 
 fn try_load(scenario: &str, cluster: Option<&str>, sets: &[&str]) -> Result<Plan, String> {
     let sets: Vec<String> = sets.iter().map(ToString::to_string).collect();

@@ -3,12 +3,13 @@
 //! the random scenarios do not reach, such as 300 rollouts.
 
 use crate::fault_and_change_generator::{append_if_valid, random_kind};
+use crate::load;
 use proptest::collection::vec;
 use proptest::option::weighted;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::{RngSeed, TestRunner};
-use scenarios::{InputErrors, Request, load};
+use scenarios::{InputErrors, Request};
 use sim_eks::{Record, Run};
 use sim_kernel::{RunKey, StreamId};
 use sim_study::{Outcome, ReplicableModel};

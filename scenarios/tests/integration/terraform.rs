@@ -6,7 +6,7 @@ mod input_files;
 mod node_groups_and_add_ons;
 mod plan_builder;
 
-use scenarios::{Filenames, Imported, import, load_model_at_rest};
+use scenarios::{Filenames, Imported, import, load_at_rest};
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::plan::{AwsService, NoteKind, RouteTarget};
@@ -44,7 +44,7 @@ fn import_texts(texts: &[&str]) -> Imported {
 /// leaks into the result. Every secret in the fixtures contains the word `planted`.
 fn import_checked_model(texts: &[&str]) -> Model {
     let load = |imported: &Imported| {
-        load_model_at_rest(imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
+        load_at_rest(imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
     };
     let direct = import_texts(texts);
     let model = load(&direct);
@@ -98,7 +98,7 @@ fn warnings_text(model: &Model) -> String {
 #[test]
 fn two_root_modules_give_the_same_cluster_as_the_eksctl_file() {
     let terraform = import_checked_model(&[EKS_STATE, VPC_STATE]);
-    let eksctl = load_model_at_rest(&import_texts(&[EKSCTL_CONFIG]), &[], None).expect("a cluster");
+    let eksctl = load_at_rest(&import_texts(&[EKSCTL_CONFIG]), &[], None).expect("a cluster");
     let describe = |model: &Model| {
         let (cluster, group) = (&model.cluster, &model.cluster.node_groups[0]);
         let ranges: Vec<_> = group.subnets.iter().map(|subnet| cluster.network.subnets[*subnet].cidr).collect();

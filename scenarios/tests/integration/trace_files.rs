@@ -1,6 +1,7 @@
 //! Tests that import distributed tracing files with `-f`.
 
-use flate2::{Compression, write::GzEncoder};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use scenarios::{Filenames, Imported, import};
 use sim_eks::plan::NoteKind;
 use std::fs;

@@ -5,7 +5,7 @@ use crate::manifest_helpers::deployment;
 use scenarios::{Extras, Filenames, Request};
 use serde_json::json;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind::{self, InvalidValue, MissingUnit, RunSetup, TinyRequest, UnsimulatedHarm};
+use sim_eks::objects::DiagnosticKind::{self, InvalidValue, MissingUnit, RunSetup, TinyRequest, UnsimulatedHarm};
 use std::fs;
 
 const SCENARIO: &str = "duration = '15m'\ncluster.node_groups = [{ name = 'general', desired = 3 }]\n";

@@ -1,6 +1,7 @@
 //! Tests that load valid scenarios and check the resulting `Plan`.
 
-use scenarios::{Request, library, load};
+use crate::load;
+use scenarios::{Request, library};
 use sim_eks::Plan;
 use sim_eks::plan::{
     AutoscalerKind, Change, Consolidation, Expander, ExternalClient, Note, NoteKind, Operator, PlannedWorkload,
@@ -75,7 +76,7 @@ fn memory_leak_usage_and_limit_are_read() {
 }
 
 fn test_data_path(name: &str) -> String {
-    format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/data/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 #[test]
@@ -272,7 +273,7 @@ fn variant_may_override_the_network() {
     ];
     assert_eq!(differences, expected);
     assert_ne!(plan.hash(), plan.variant(private).hash());
-    let shown = scenarios::show(&plan);
+    let shown = scenarios::show_model(&plan.clone().into());
     for part in
         expected.into_iter().chain(["dns.ttl = 5s", "in office, 172.31.0.10", "10.20.96.0/19", "443 from bastion"])
     {
@@ -408,12 +409,12 @@ fn no_jitter_option_removes_all_randomness() {
     let plan = load(&Request { still: true, ..load_request("az-failure") }).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(plan.parameters.get("network.jitter").as_deref(), Some("0"));
     assert_eq!(plan.parameters.get("network.rtt_between_zones").as_deref(), Some("1.015ms"));
-    assert!(plan.notes.iter().any(|note| note.place == "--still"));
+    assert!(plan.notes.iter().any(|note| note.place == "--no-jitter"));
 }
 
 #[test]
 fn show_lists_every_parameter_and_applied_default() {
-    let text = scenarios::show(&load_plan(&test_data_path("everything.toml")));
+    let text = scenarios::show_model(&load_plan(&test_data_path("everything.toml")).into());
     for declared in sim_eks::DECLARATIONS {
         assert!(text.contains(declared.path) && text.contains(declared.source), "{}", declared.path);
     }
@@ -605,7 +606,7 @@ fn every_key_of_node_pools_and_capacity_buffers_is_read_and_shown() {
     let [buffer] = &plan.capacity_buffers[..] else { panic!("one buffer") };
     assert_eq!((buffer.replicas, buffer.percentage, buffer.deployment), (Some(2), Some(30), 0));
     assert_eq!((buffer.cpu_limit, buffer.memory_limit), (Some(4000), Some(16_384)));
-    let text = scenarios::show(&plan);
+    let text = scenarios::show_model(&plan.clone().into());
     for part in ["consolidation Balanced", "2 or 30 % of the web pods, up to 4 CPUs and 16384 MiB"] {
         assert!(text.contains(part), "{part}\n{text}");
     }

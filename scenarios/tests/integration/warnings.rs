@@ -1,7 +1,8 @@
 //! Tests of the warnings that `ekssim check` prints. Each warning has a scenario that triggers it and one that does
 //! not.
 
-use scenarios::{Request, load};
+use crate::load;
+use scenarios::Request;
 use sim_eks::plan::{Note, NoteKind};
 
 const BASE_SCENARIO: &str = r#"

@@ -260,7 +260,7 @@ impl ApiOp {
     /// Returns the index and the label of this kind of operation, such as `(0, "renew node lease")`. Reports show one
     /// table row for each kind. This is not the Kubernetes verb; for that, see [`ApiOp::verb_kind`].
     #[inline]
-    pub fn verb(self) -> (usize, &'static str) {
+    pub(crate) fn verb(self) -> (usize, &'static str) {
         match self {
             ApiOp::RenewLease(_) => (0, "renew node lease"),
             ApiOp::ReportStatus(_) => (1, "report node status"),
@@ -327,11 +327,11 @@ impl ApiOp {
     }
 
     /// The number of distinct row indices that [`ApiOp::verb`] returns.
-    pub const VERBS: usize = 53;
+    pub(crate) const VERBS: usize = 53;
 
     /// Returns the category of the client that sends the operation.
     #[inline]
-    pub fn class(self) -> ClientClass {
+    pub(crate) fn class(self) -> ClientClass {
         match self {
             ApiOp::ListWatched(_) | ApiOp::BeginWatches(_) => return ClientClass::Kubelet,
             ApiOp::Workload(..) => return ClientClass::Workload,
@@ -348,7 +348,7 @@ impl ApiOp {
     }
 
     /// Returns the controller that sends the operation, or `None` for kubelets, leader election and other clients.
-    pub fn controller(self) -> Option<Controller> {
+    pub(crate) fn controller(self) -> Option<Controller> {
         match self {
             ApiOp::MarkNotReady(_) | ApiOp::MarkPodNotReady(..) | ApiOp::RemoveTaints(_) | ApiOp::TaintNoExecute(_) => {
                 Some(Controller::NodeLifecycle)
@@ -429,10 +429,10 @@ pub enum Outcome {
 
 impl Outcome {
     /// Number of outcomes.
-    pub const COUNT: usize = 11;
+    pub(crate) const COUNT: usize = 11;
 
     /// All outcomes, in index order.
-    pub const ALL: [Outcome; Outcome::COUNT] = [
+    pub(crate) const ALL: [Outcome; Outcome::COUNT] = [
         Outcome::Succeeded,
         Outcome::TimedOut,
         Outcome::DialFailed,
@@ -464,7 +464,7 @@ impl Outcome {
     }
 
     /// Whether the client saw an error.
-    pub fn is_error(self) -> bool {
+    pub(crate) fn is_error(self) -> bool {
         !matches!(self, Outcome::Succeeded | Outcome::Abandoned | Outcome::Withheld)
     }
 }

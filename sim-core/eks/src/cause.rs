@@ -3,10 +3,6 @@
 
 use std::num::NonZeroU32;
 
-// An alias for backward compatibility.
-#[doc(hidden)]
-pub use self::TimelineEventId as FactId;
-
 /// The ID of a timeline event. IDs start at 1, so that the `Option` in a [`Cause`] takes no extra memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimelineEventId(NonZeroU32);

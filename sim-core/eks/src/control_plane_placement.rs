@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 const PLACEMENT_ORDER_STREAM: StreamId = StreamId::new("placement/order");
 
 /// The number of zones that the control plane spans.
-pub const CONTROL_PLANE_ZONES: u8 = 3;
+pub(crate) const CONTROL_PLANE_ZONES: u8 = 3;
 
 /// An assignment of the control plane components to zones.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ pub struct Placement {
 impl Placement {
     /// Returns every placement of `count` API servers that satisfies the user's `zone_settings`, in a fixed order. The
     /// result is empty if these settings conflict.
-    pub fn possibilities(cluster: &Cluster, count: u64, zone_settings: &PlacementParameters) -> Vec<Placement> {
+    pub(crate) fn possibilities(cluster: &Cluster, count: u64, zone_settings: &PlacementParameters) -> Vec<Placement> {
         let zones: Vec<ZoneId> = (0..CONTROL_PLANE_ZONES).map(ZoneId).collect();
         let mut all = Vec::new();
         for api_servers in even_zone_assignments(cluster, count, &zone_settings.api_server_zones) {
@@ -58,7 +58,7 @@ impl Placement {
     ///
     /// # Panics
     /// Panics if the plan's `placement` parameters allow no placement. Validation rejects such plans.
-    pub fn of_replication(plan: &Plan, seed: u64, replication: u32) -> Placement {
+    pub(crate) fn of_replication(plan: &Plan, seed: u64, replication: u32) -> Placement {
         let mut possibilities = Self::all_allowed_by_plan(plan);
         assert!(!possibilities.is_empty(), "a validated plan allows a placement");
         let (block, index) = (replication as usize / possibilities.len(), replication as usize % possibilities.len());
@@ -77,7 +77,7 @@ impl Placement {
     /// Returns the label and the exact probability of this placement's case. A case is a group of placements that have
     /// the same components in the zones that a fault affects. Only three kinds of fault count: a zone's power loss,
     /// network partition and network impairment.
-    pub fn case(&self, plan: &Plan) -> Case {
+    pub(crate) fn case(&self, plan: &Plan) -> Case {
         let affected_zone = |step: &Step| match step.change {
             Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } | Change::ZoneImpairment { zone, .. } => {
                 Some(zone)

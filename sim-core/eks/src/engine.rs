@@ -99,21 +99,16 @@ use event::{Calendar, Event};
 use sim_kernel::{Model, SimTime};
 use world::World;
 
-/// A wrapper that implements the simulation kernel's `Model` trait for [`World`]. `World` is public, so implementing
-/// the trait directly would make the engine's event type public too.
-#[derive(Clone)]
-pub(crate) struct Engine(pub(crate) World);
-
-impl Model for Engine {
+impl Model for World {
     type Event = Event;
 
     #[inline]
     fn foresee(&self, event: &Event) {
-        self.0.prefetch_event(event);
+        self.prefetch_event(event);
     }
 
     #[inline]
     fn handle(&mut self, now: SimTime, event: Event, calendar: &mut Calendar) {
-        self.0.handle_event(now, event, calendar);
+        self.handle_event(now, event, calendar);
     }
 }

@@ -232,7 +232,7 @@ impl FaultOrChange {
 
 impl Fault {
     /// Returns whether the fault stays active for some time, rather than being instantaneous.
-    pub fn lasts(&self) -> bool {
+    pub(crate) fn lasts(&self) -> bool {
         self.effect.is_reversible() || self.duration.is_some()
     }
 
@@ -251,7 +251,7 @@ impl Fault {
     }
 
     /// Returns whether the fault delays or drops the packets of pods, nodes or a whole zone, which keep running.
-    pub fn impairs_packets(&self) -> bool {
+    pub(crate) fn impairs_packets(&self) -> bool {
         matches!(
             self.parts(),
             (Target::Pods(_) | Target::Nodes(_), Effect::Delay(_) | Effect::PacketLoss(_) | Effect::Partition)
@@ -265,13 +265,13 @@ impl Effect {
     pub const OUTAGE: Effect = Effect::ErrorRate(1.0);
 
     /// Returns whether the end of the fault reverts the effect.
-    pub fn is_reversible(&self) -> bool {
+    pub(crate) fn is_reversible(&self) -> bool {
         use Effect::{Defragment, InterruptSpot, LeakMemory, Restart, Terminate};
         !matches!(self, Restart | Terminate { .. } | InterruptSpot | LeakMemory { .. } | Defragment { .. })
     }
 
     /// Returns whether the effect makes pods or nodes use memory that no pod has requested.
-    pub fn consumes_memory(&self) -> bool {
+    pub(crate) fn consumes_memory(&self) -> bool {
         match self {
             Effect::StressContainers(uses) => uses.memory_mib > 0,
             Effect::StressNode { memory, .. } => *memory > 0.0,
@@ -291,14 +291,14 @@ impl Effect {
 
 impl LaunchFilter {
     /// Returns whether the filter matches a launch of `offering` by the node group `group` in `zone`.
-    pub fn matches(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
+    pub(crate) fn matches(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
         (offering.spot || !self.only_spot)
             && self.instance_type.as_ref().is_none_or(|required| *required == offering.instance_type)
             && self.matches_group_and_zone(group, zone)
     }
 
     /// Returns whether the filter matches a node group and a zone. The instance type and capacity type are ignored.
-    pub fn matches_group_and_zone(&self, group: GroupId, zone: ZoneId) -> bool {
+    pub(crate) fn matches_group_and_zone(&self, group: GroupId, zone: ZoneId) -> bool {
         self.zone.is_none_or(|required| required == zone) && self.group.is_none_or(|required| required == group)
     }
 }

@@ -2,10 +2,6 @@
 
 use std::fmt;
 
-// An alias that is kept for API compatibility.
-#[doc(hidden)]
-pub use self::WorkloadId as DeploymentId;
-
 macro_rules! id {
     ($(#[$doc:meta])+ $name:ident($inner:ty), $prefix:literal) => {
         $(#[$doc])+
@@ -113,16 +109,16 @@ pub enum Component {
 
 impl Component {
     /// All components, in index order.
-    pub const ALL: [Component; 3] =
+    pub(crate) const ALL: [Component; 3] =
         [Component::ControllerManager, Component::CloudControllerManager, Component::Scheduler];
 
     /// Returns the component's table index.
-    pub fn index(self) -> usize {
+    pub(crate) fn index(self) -> usize {
         self as usize
     }
 
     /// Returns the component's Kubernetes name.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Component::ControllerManager => "kube-controller-manager",
             Component::CloudControllerManager => "cloud-controller-manager",
@@ -168,10 +164,10 @@ pub enum Controller {
 
 impl Controller {
     /// Number of controllers.
-    pub const COUNT: usize = 15;
+    pub(crate) const COUNT: usize = 15;
 
     /// All controllers, in index order.
-    pub const ALL: [Controller; Controller::COUNT] = [
+    pub(crate) const ALL: [Controller; Controller::COUNT] = [
         Controller::NodeLifecycle,
         Controller::TaintEviction,
         Controller::PodGc,
@@ -190,12 +186,12 @@ impl Controller {
     ];
 
     /// Returns the controller's table index.
-    pub fn index(self) -> usize {
+    pub(crate) fn index(self) -> usize {
         self as usize
     }
 
     /// Returns the component that runs the controller.
-    pub fn component(self) -> Component {
+    pub(crate) fn component(self) -> Component {
         match self {
             Controller::CloudNode | Controller::FargateScheduler => Component::CloudControllerManager,
             Controller::Scheduler => Component::Scheduler,
@@ -204,7 +200,7 @@ impl Controller {
     }
 
     /// Returns the controller's name in reports.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Controller::NodeLifecycle => "node lifecycle controller",
             Controller::TaintEviction => "taint eviction controller",

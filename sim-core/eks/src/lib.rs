@@ -12,6 +12,7 @@
 //! | --- | --- |
 //! | [`plan`], [`objects`] | The input: the cluster, its workloads, faults and objectives |
 //! | [`run`] | One replication, which can be advanced step by step and cloned |
+//! | [`preflight`] | What the engine's rules say about a model without a run |
 //! | [`record`], [`replay`] | The results: metrics, time series, and the timeline of events with their causes |
 //! | [`measures`] | The name, unit and definition of every metric |
 //! | [`parameters`] | Every parameter, with its default, range and source |
@@ -35,52 +36,37 @@
 
 pub mod api_op;
 pub mod cause;
-mod compat;
 pub mod control_plane_placement;
 mod engine;
-#[doc(hidden)]
 pub mod fault;
 pub mod ids;
-#[doc(hidden)]
-pub mod internal;
-mod list_format;
+pub mod list_format;
 pub mod measures;
 mod metric_collection;
-mod model;
+pub mod model;
 pub mod objects;
 pub mod omissions;
 pub mod parameters;
 pub mod plan;
-mod platform;
+pub mod platform;
+pub mod preflight;
 pub mod prices;
 pub mod quantity;
 pub mod record;
-mod recorder;
+pub mod recorder;
 pub mod replay;
 pub mod run;
-#[doc(hidden)]
 pub mod spec;
+pub mod state_machines;
 
-#[doc(hidden)]
-pub use compat::module_paths::{aim, cluster, event, journeys, outage, placement, probes, stations, world};
 pub use engine::metrics::bottlenecks::Resource;
 pub use engine::metrics::handlers::workload_usage::WorkloadUsage;
-pub use engine::scheduler::capacity::{Capacity, NodeKind, PodKind};
-pub use engine::scheduler::framework::Obstacle;
-pub use engine::scheduler::unschedulable::{Unschedulable, fits_no_node, fitting_groups, unschedulable_at_start};
 pub use metric_collection::Collection;
 pub use model::Model;
 pub use omissions::{OMISSIONS, Omission};
 pub use parameters::{Confidence, DECLARATIONS, Declaration, Parameters, ValueError};
 pub use plan::Plan;
-pub use record::Record;
-pub use record::{Flow, NodeGroupInZone, Path};
+pub use record::{Flow, NodeGroupInZone, Path, Record};
 pub use recorder::record_replay;
 pub use run::object_counts::ObjectCounts;
 pub use run::{ModelRun, PerformanceCounters, Run};
-
-// Aliases that are kept for API compatibility.
-#[doc(hidden)]
-pub use {
-    record::NodeGroupInZone as NodesAt, run::PerformanceCounters as RunCosts, run::object_counts::ObjectCounts as Books,
-};

@@ -104,10 +104,6 @@ pub mod dependency;
 pub mod requests;
 pub(crate) mod traffic;
 
-// Aliases that are kept for API compatibility.
-#[doc(hidden)]
-pub use {self::MetricCondition as Exists, self::MetricDefinition as Declared, self::MetricVisibility as Told};
-
 /// Declares the API latency and outage metrics of one class of API clients, such as `kubelet`.
 macro_rules! class {
     ($class:literal) => {
@@ -155,10 +151,10 @@ macro_rules! limits {
 /// Declares two metrics for each cost category: the cost of the run and the projected monthly cost.
 macro_rules! costs {
     ($run:ident $month:ident $($part:literal $told:ident $heading:literal $what:literal;)*) => {
-        const $run: &[Declared] = rows! {
+        const $run: &[MetricDefinition] = rows! {
             $(concat!("cost.", $part) => Usd, Down, List, $heading, concat!($what, " Covers the run after its warm-up.");)*
         };
-        const $month: &[Declared] = rows! {
+        const $month: &[MetricDefinition] = rows! {
             $(concat!("cost.month.", $part) => Usd, Down, $told, concat!("monthly cost, ", $heading), concat!($what, " Projected to a month from the cluster before the first fault or change. If an autoscaler resizes the cluster, the mean rate up to that point is used.");)*
         };
     };
@@ -417,7 +413,7 @@ pub(crate) const BALANCED_CONSOLIDATION: &[&[MetricDefinition]] = &[REJECTED_CON
 
 /// All metrics, in the order in which a `Record` lists them. Each group of metrics is paired with the condition under
 /// which a run reports that group.
-pub const TABLE: &[(MetricCondition, &[&[MetricDefinition]])] = &[
+pub(crate) const TABLE: &[(MetricCondition, &[&[MetricDefinition]])] = &[
     (MetricCondition::Always, ALWAYS_REPORTED),
     (MetricCondition::EachClient, &[EACH_CLIENT]),
     (MetricCondition::Fargate, FARGATE),

@@ -18,6 +18,11 @@ pub enum Collection {
     /// because each request updates several histograms. Of [`crate::measures::requests`], runs report only the share of
     /// attempts, the metrics of stated traffic, and the time that services are down and lose.
     MetricsWithoutApiLatency,
+    /// Like `Metrics`, for a study that reads no cost. Its runs do not simulate a whole day to price a traffic curve, so
+    /// their monthly costs are those of the run's own load.
+    MetricsWithoutDailyCost,
+    /// Without both the latency percentiles and the price of a whole day.
+    MetricsWithoutApiLatencyOrDailyCost,
 }
 
 impl Collection {
@@ -29,8 +34,21 @@ impl Collection {
         }
     }
 
+    /// Like [`Collection::for_metrics`], for a study that shows no price besides them.
+    pub fn for_only<'m>(metrics: impl IntoIterator<Item = &'m str> + Clone) -> Collection {
+        match Collection::for_metrics(metrics.clone()) {
+            collection if metrics.into_iter().any(|metric| metric.starts_with("cost.")) => collection,
+            Collection::Metrics => Collection::MetricsWithoutDailyCost,
+            _ => Collection::MetricsWithoutApiLatencyOrDailyCost,
+        }
+    }
+
     pub(crate) fn collects_api_latency(self) -> bool {
-        self != Collection::MetricsWithoutApiLatency
+        !matches!(self, Collection::MetricsWithoutApiLatency | Collection::MetricsWithoutApiLatencyOrDailyCost)
+    }
+
+    pub(crate) fn prices_whole_day(self) -> bool {
+        !matches!(self, Collection::MetricsWithoutDailyCost | Collection::MetricsWithoutApiLatencyOrDailyCost)
     }
 
     pub(crate) fn collects_series(self, name: &str) -> bool {

@@ -23,10 +23,12 @@ mod workload_queries;
 use crate::metric_collection::Collection;
 use crate::objects::diagnostic::{Diagnostic, DiagnosticKind};
 use crate::objects::{LabelIndex, Objects, Workload};
+use crate::plan::Plan;
 use crate::plan::traffic::LoadBalancer;
-use crate::plan::{Note, NoteKind, Plan};
 use crate::spec::Spec;
-use memo::Memo;
+pub use disk_usage::{DiskUsage, RootVolume};
+pub use memo::Memo;
+pub use request_paths::{CallGraph, RequestPaths};
 use serde_json::Value;
 use sim_kernel::{Digest, SimTime};
 use std::collections::BTreeMap;
@@ -49,7 +51,6 @@ pub struct Model {
     /// The results that each run collects. Only studies set this field, and scenario files cannot.
     pub collection: Collection,
     /// What loading has found. It is not stored: `plan.notes` and `objects.defects` are written from it.
-    #[doc(hidden)]
     pub diagnostics: Vec<Diagnostic>,
     /// What runs have compiled from this model, or from a model that it was derived from.
     pub(crate) memo: Memo,
@@ -77,20 +78,17 @@ impl Model {
         }
     }
 
-    /// Lets the model reuse what was computed for other models with the same cache. Not part of the API.
-    #[doc(hidden)]
+    /// Lets the model reuse what was computed for other models with the same cache.
     pub fn share_memo(&mut self, memo: &Memo) {
         self.memo = memo.clone();
     }
 
     /// Returns whether loading has found something of this kind.
-    #[doc(hidden)]
     pub fn has_diagnostic(&self, kind: DiagnosticKind) -> bool {
         self.diagnostics.iter().any(|it| it.kind == kind)
     }
 
     /// Returns whether a status says that the pod autoscaler of a workload cannot act.
-    #[doc(hidden)]
     pub fn has_failed_hpa(&self, workload: usize) -> bool {
         let mut failed =
             self.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::FailedScaler).flat_map(Diagnostic::each);
@@ -98,13 +96,11 @@ impl Model {
     }
 
     /// Returns whether the input sets or measures a parameter, even to its default.
-    #[doc(hidden)]
     pub fn is_stated(&self, path: &str) -> bool {
         self.settings.iter().any(|it| it.path == path) || self.objects.restated_defaults.iter().any(|it| it == path)
     }
 
     /// Returns whether each pod on a node needs an IPv4 address from the VPC CNI. It needs none with IPv6 or an overlay.
-    #[doc(hidden)]
     pub fn pods_use_vpc_ipv4(&self) -> bool {
         self.cluster.network.family == crate::plan::Family::IPv4 && !self.objects.has_overlay_network
     }
@@ -140,7 +136,7 @@ impl Model {
     }
 
     /// Returns a copy of the model for each zone that the faults do not target, with the faults moved to that zone.
-    /// Each copy is paired with the zone's name. See [`Plan::elsewhere`]. The result is empty if the faults are already
+    /// Each copy is paired with the zone's name. The result is empty if the faults are already
     /// repeated in every zone, or if a fault names subnets.
     pub fn elsewhere(&self) -> Vec<(String, Model)> {
         let Some(affected) = self.zone_of_movable_faults() else { return Vec::new() };
@@ -157,7 +153,6 @@ impl Model {
     }
 
     /// Removes all faults and changes, and their stop conditions.
-    #[doc(hidden)]
     pub fn remove_steps(&mut self) {
         let Model { plan, objects, .. } = self;
         plan.steps.clear();
@@ -173,13 +168,11 @@ impl Model {
 
     /// Keeps some steps from happening, and leaves the random numbers of the others as they are. `indices` are positions in
     /// [`crate::spec::Spec::steps`].
-    #[doc(hidden)]
     pub fn skip_steps(&mut self, indices: &[usize]) {
         self.objects.skipped_steps.extend(indices);
     }
 
     /// Takes the zones of the steps from the models that ran: `base` for this one, and `variants` for its variants.
-    #[doc(hidden)]
     pub fn adopt_zones_of_steps<'m>(&mut self, base: &Model, variants: impl Iterator<Item = &'m Model>) {
         self.plan.steps.clone_from(&base.plan.steps);
         self.objects.faults.clone_from(&base.objects.faults);
@@ -203,18 +196,6 @@ impl Model {
             count += usize::from(fault.end_early(now));
         }
         count
-    }
-
-    /// Converts the model to its plan. Adds a warning to the plan if the conversion drops any Kubernetes objects.
-    pub fn into_plan(self) -> Plan {
-        let mut plan = self.plan;
-        let mut all = std::iter::once(&self.objects).chain(&self.variant_objects);
-        if !all.all(|objects| objects.without_metadata().without_service_graph().is_empty()) {
-            let text =
-                "a Plan cannot hold all Kubernetes objects of this input. Load a Model to simulate them".to_owned();
-            plan.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "objects".to_owned(), text });
-        }
-        plan
     }
 
     /// Describes how another model differs from this one, in its plan and in its objects. See [`Plan::differences`].

@@ -53,6 +53,7 @@ pub use cpu::*;
 pub use daily_load::*;
 pub use defect::*;
 pub use dependency::*;
+pub use diagnostic::{Diagnostic, DiagnosticKind, Effect, Guess, InputOrigin};
 pub use disruption_budget::*;
 pub use fault::*;
 pub use instances::*;
@@ -70,6 +71,7 @@ pub use selector::*;
 use serde::{Deserialize, Serialize};
 pub use service::*;
 pub use service_limits::*;
+pub use setting_group::SettingGroup;
 pub use software::*;
 use std::collections::BTreeMap;
 pub use subnet_disruption::*;
@@ -144,11 +146,9 @@ pub struct Objects {
     #[serde(skip_serializing_if = "is_default")]
     pub has_example_cluster: bool,
     /// Where the user's input comes from, and what it lacks.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub input: diagnostic::InputOrigin,
     /// In a scenario that the user wrote, what a client without API access does to the verdict. `None` in any other.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub lockout_severity: Option<Severity>,
     /// Whether the node autoscaler's latency metrics are zero, rather than missing, if no pod needs a new node. A
@@ -232,7 +232,6 @@ pub struct Objects {
     #[serde(skip_serializing_if = "is_default")]
     pub defects: Vec<Defect>,
     /// The kinds of the diagnostics behind the plan's notes.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "diagnostic::NoteKinds::is_empty")]
     pub note_kinds: diagnostic::NoteKinds,
     /// Whether the user's workloads get the request rate of a built-in scenario.
@@ -250,7 +249,6 @@ pub struct Objects {
     pub exact: bool,
     /// The workloads, as `namespace/name`, whose initial pods are placed after all comparable pods. Two models that
     /// differ only in these workloads then start with the other pods on the same nodes. Only studies set this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub placed_last: Vec<String>,
     /// The steps that never happen, as positions in [`crate::spec::Spec::steps`]. They keep their place, so that the other
@@ -301,16 +299,6 @@ impl Objects {
             settings.load_balancers.values_mut().for_each(|each| each.source.clear());
         }
         objects
-    }
-
-    /// Removes the settings that affect only the service graph's metrics: service limits, entry points, calls and
-    /// synthetic requests.
-    pub(crate) fn without_service_graph(mut self) -> Objects {
-        (self.service_limits, self.synthetic_traffic) = (None, None);
-        self.assumed_fault_durations.clear();
-        self.service_map.entry_points.clear();
-        self.service_map.calls.clear();
-        self
     }
 }
 

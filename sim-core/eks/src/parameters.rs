@@ -5,10 +5,9 @@
 //! To add a parameter, add a line to its group in `parameters/`. Cite a source that a reader can open, in a format that
 //! [`Declaration::source_parts`] recognizes. If a saved run has no value for the new parameter, the default is used.
 //!
-//! The value `auto` makes a parameter depend on the cluster's Kubernetes version. The rules are in [`VERSION_RULES`].
+//! The value `auto` makes a parameter depend on the cluster's Kubernetes version. The rules are in `version_rules.rs`.
 //!
-//! The parameter structs are part of the released API, so they cannot gain fields. For that reason, the settings in
-//! [`crate::objects`] have their defaults as constants in that module, each with its source. Every default is defined
+//! The settings in [`crate::objects`] have their defaults as constants in that module, each with its source. Every default is defined
 //! either here or there.
 
 #[macro_use]
@@ -20,12 +19,13 @@ mod version_rules;
 
 use crate::prices::{InstancePrices, SavingsPlans};
 use crate::quantity::{Access, Backend, ByVersion, Date, Override, Placement, Price, Tier, Volumes};
-pub use citations::{ASSUMED, SourcePart};
-pub use control_plane_tiers::{tier_settings, tier_settings_in};
+pub use citations::SourcePart;
+pub(crate) use control_plane_tiers::tier_settings;
+pub use control_plane_tiers::tier_settings_in;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Distribution, SimDuration};
 pub use value::{Range, Value, ValueError};
-pub use version_rules::{VERSION_RULES, VersionRule};
+pub use version_rules::VersionRule;
 
 /// The confidence in a default value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

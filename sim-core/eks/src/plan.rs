@@ -34,6 +34,7 @@ pub use fargate::{FargateProfile, FargateSelector};
 pub use fault_targets::{FaultTargets, NodeChoice, PodChoice};
 pub(crate) use max_pods::ADDRESSES_PER_PREFIX;
 pub use max_pods::{max_pods, pods_recommended};
+pub use network::unknown_addresses::is_unknown_address;
 pub use network::{
     AwsService, ClientLocation, ConnectedNetwork, Connection, EndpointAccess, Family, NatGateway, NatMode, Network,
     NodeSecurity, Peer, Route, RouteTarget, Rule, SecurityGroup, Subnet, VpcDns, VpcLayout,
@@ -56,17 +57,7 @@ pub use workload::{
     Toleration, TracePod, Webhook, WebhookFailureMode, WebhookRules, WorkloadCall, WorkloadClient, WorkloadKind,
     WorkloadSettings,
 };
-
-// Aliases that keep the released names of these types working.
-#[doc(hidden)]
-pub use {
-    change::StsFailureMode as StsTrouble, chaos_fault::ChaosFault as Disturbance, creation::CreationAction as Work,
-    creation::CreationOptions as Wishes, fault_targets::FaultTargets as Victims,
-    network::ClientLocation as ClientPlace, offering::CapacityTypeMix as Mix,
-    scheduling::SchedulingConstraints as Placing, workload::HpaSettings as AutoscalerBounds,
-    workload::PlannedWorkload as Deployment, workload::WebhookFailureMode as WebhookTrouble,
-    workload::WorkloadSettings as Control,
-};
+pub use workload_names::workloads_with_full_name;
 
 /// The validated input of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -305,7 +296,7 @@ pub struct Setting {
     pub path: String,
     /// The value, as a user would write it.
     pub value: String,
-    /// The source of the value, such as `--set`, `az-failure.toml:12` or `Kubernetes 1.29`.
+    /// The source of the value, such as `--set`, `zone-outage.toml:12` or `Kubernetes 1.29`.
     pub origin: String,
 }
 
@@ -336,7 +327,7 @@ pub enum NoteKind {
 
 impl Plan {
     /// The maximum number of data points in a time series.
-    pub const WINDOWS_MAX: u64 = 600;
+    pub(crate) const WINDOWS_MAX: u64 = 600;
 
     /// Returns the name of a zone.
     pub(crate) fn zone_name(&self, zone: ZoneId) -> String {
@@ -344,7 +335,7 @@ impl Plan {
     }
 
     /// The window over which the Kubernetes SLOs compute their percentiles.
-    pub const SLO_WINDOW: SimDuration = SimDuration::from_mins(5);
+    pub(crate) const SLO_WINDOW: SimDuration = SimDuration::from_mins(5);
     /// The Kubernetes latency SLO for LIST calls (sig-scalability/slos/api_call_latency.md).
     pub(crate) const SLO_LIST_LATENCY: SimDuration = SimDuration::from_secs(30);
     /// The Kubernetes latency SLO for all other API calls.
@@ -366,7 +357,7 @@ impl Plan {
     }
 
     /// Whether a workload's pods may preempt other pods.
-    pub fn preempts(&self, index: usize) -> bool {
+    pub(crate) fn preempts(&self, index: usize) -> bool {
         self.deployments.get(index).is_none_or(|deployment| !deployment.control.never_preempts)
     }
 
@@ -392,13 +383,13 @@ impl Plan {
 
     /// Returns whether any NodePool uses the `Balanced` consolidation policy, which weighs savings against pod
     /// disruption.
-    pub fn weighs_consolidation(&self) -> bool {
+    pub(crate) fn weighs_consolidation(&self) -> bool {
         let mut pools = self.cluster.node_groups.iter().filter_map(|group| group.pool.as_ref());
         pools.any(|pool| pool.consolidation == Consolidation::Balanced)
     }
 
     /// Whether EKS Auto Mode launches the nodes of a group.
-    pub fn is_of_auto_mode(&self, group: GroupId) -> bool {
+    pub(crate) fn is_of_auto_mode(&self, group: GroupId) -> bool {
         self.has_auto_mode() && self.cluster.node_groups.get(group.index()).is_some_and(|group| group.pool.is_some())
     }
 
@@ -416,7 +407,7 @@ impl Plan {
     }
 
     /// Returns the time between two data points of a time series. It is the smallest multiple of 10 s that gives at
-    /// most [`Plan::WINDOWS_MAX`] data points, or 1 s for a run of up to 100 s.
+    /// most `Plan::WINDOWS_MAX` data points, or 1 s for a run of up to 100 s.
     pub fn window(&self) -> SimDuration {
         if self.duration <= SimDuration::from_secs(100) {
             return SimDuration::from_secs(1);
@@ -424,24 +415,6 @@ impl Plan {
         let ten_seconds = SimDuration::from_secs(10);
         let multiple = self.duration.as_nanos().div_ceil(Self::WINDOWS_MAX * ten_seconds.as_nanos()).max(1);
         ten_seconds * multiple
-    }
-
-    /// Returns copies of the plan in which the faults affect a different zone. There is one copy for each of the
-    /// cluster's other zones, paired with the name of that zone. The result is empty unless the faults affect exactly
-    /// one zone.
-    pub fn elsewhere(&self) -> Vec<(String, Plan)> {
-        let mut affected: Vec<ZoneId> = self.steps.iter().filter_map(|step| step.change.zone()).collect();
-        affected.dedup();
-        let [affected] = affected[..] else { return Vec::new() };
-        let zones =
-            self.cluster.zones.iter().enumerate().filter(|(index, zone)| zone.in_cluster && *index != affected.index());
-        let in_zone = |(index, zone): (usize, &Zone)| {
-            let mut plan = Plan { variants: Vec::new(), ..self.clone() };
-            let other = ZoneId(index as u8);
-            plan.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(affected, other));
-            (zone.name.clone(), plan)
-        };
-        zones.map(in_zone).collect()
     }
 
     /// Returns a hash of everything that determines the results: plans with equal hashes give equal results. The hash
@@ -460,7 +433,7 @@ impl Plan {
     }
 
     /// Looks up a zone by its name or last letter, ignoring case.
-    pub fn zone(&self, name: &str) -> Option<ZoneId> {
+    pub(crate) fn zone(&self, name: &str) -> Option<ZoneId> {
         self.cluster.zone(name)
     }
 }

@@ -9,6 +9,7 @@ mod needs;
 mod replacement;
 mod support;
 
+pub use fargate_size::{fargate_size, fargate_usd_per_hour};
 pub use needs::Need;
 pub use replacement::{NodeLifetime, Replacements, SpotFrequency};
 pub use support::{Offer, Support};

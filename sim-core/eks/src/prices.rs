@@ -7,7 +7,3 @@ mod savings_plans;
 pub use instance_prices::InstancePrices;
 pub use regional_prices::{Quote, Service};
 pub use savings_plans::{SavingsPlans, UsagePortion};
-
-// An alias that keeps the released name of this type working.
-#[doc(hidden)]
-pub use savings_plans::UsagePortion as Covered;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
-use sim_kernel::internal::duration_text::{TIME_UNITS, parse_typed_duration};
+use sim_kernel::duration_text::{TIME_UNITS, parse_typed_duration};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
@@ -144,7 +144,7 @@ impl Tier {
         [(Tier::Standard, "standard"), (Tier::Xl, "xl"), (Tier::Xl2, "2xl"), (Tier::Xl4, "4xl"), (Tier::Xl8, "8xl")];
 
     /// Returns the comma-separated tier names, for error messages.
-    pub fn names() -> String {
+    pub(crate) fn names() -> String {
         Self::ALL.map(|(_, name)| name).join(", ")
     }
 }
@@ -201,7 +201,7 @@ pub struct Volumes(Vec<Volume>);
 
 impl Volumes {
     /// Returns the volume type of the etcd member with this index.
-    pub fn of(&self, member: usize) -> Volume {
+    pub(crate) fn of(&self, member: usize) -> Volume {
         self.0[member % self.0.len()]
     }
 }
@@ -282,7 +282,7 @@ keyword_enum! {
 impl ByVersion {
     /// Returns whether the feature is enabled in a cluster of version 1.`minor`. The feature was introduced in version
     /// 1.`since`.
-    pub fn holds(self, minor: u32, since: u32) -> bool {
+    pub(crate) fn holds(self, minor: u32, since: u32) -> bool {
         match self {
             ByVersion::Auto => minor >= since,
             ByVersion::On => true,
@@ -338,7 +338,8 @@ impl Price {
 
     /// Returns the price in a region. An unknown price is estimated as `ratio` times the price in us-east-1. A `ratio`
     /// of 0 disables that estimate.
-    pub fn of(&self, region: &str, ratio: f64) -> Option<f64> {
+    #[cfg(test)]
+    pub(crate) fn of(&self, region: &str, ratio: f64) -> Option<f64> {
         let assumed = || self.known(Self::REFERENCE).filter(|_| ratio > 0.0).map(|price| price * ratio);
         self.known(region).or_else(assumed)
     }
@@ -356,7 +357,7 @@ impl Price {
     }
 
     /// Returns the highest price of any region.
-    pub fn highest(&self) -> Option<f64> {
+    pub(crate) fn highest(&self) -> Option<f64> {
         self.regions.iter().map(|(_, price)| *price).chain(self.everywhere).reduce(f64::max)
     }
 }

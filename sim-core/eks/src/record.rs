@@ -38,12 +38,13 @@ pub use dependency::{
     dependency_measures, is_about_dependencies,
 };
 pub use details::{Baseline, DetailedRecord, Details, EventDetails, LeaderlessPeriod, UnschedulablePods};
+pub use down_reason_kind::DownReasonKind;
 pub use event_kind::EventKind;
+pub use harm::HarmKind;
 pub use last_pod::LastPod;
 pub use network_paths::{Flow, NodeGroupInZone, Path};
 pub use node_groups::NodeGroupUse;
-pub use pod_waits::DecidingFilter;
-pub use pod_waits::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
+pub use pod_waits::{DecidingFilter, PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
 pub use reachability::{
     BlockedPath, ClientReachability, EndpointPath, InterfaceRecord, NetworkRecord, NetworkSnapshot,
 };
@@ -72,17 +73,10 @@ pub use sim_study::Unit;
 use sim_study::{Case, Metric, Outcome, Series};
 use std::collections::BTreeMap;
 pub use stranded_pods::{STRANDED_PODS, StrandedPods, StrandingReason};
+pub use trace::{BlockReason, DNS_PORT, Hop};
 pub use traffic::{
     FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures, senders,
     symptom_in_metrics, traffic_measures,
-};
-
-// Aliases that keep the released names of these types working.
-#[doc(hidden)]
-pub use {
-    self::TimelineEvent as Fact, network_paths::NodeGroupInZone as NodesAt, reachability::BlockedPath as ClosedWay,
-    reachability::ClientReachability as PlacedClient, reachability::EndpointPath as WayRecord,
-    reachability::NetworkSnapshot as NetworkMoment,
 };
 
 /// The names of the metrics that every run reports, in the order of `Record::measures`. An objective may refer to any
@@ -186,9 +180,9 @@ pub struct Record {
     /// Snapshots of the network. Only the record of the first replication has snapshots.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<NetworkRecord>,
-    /// The timeline events in order of first occurrence. The list holds at most [`Record::FACTS_MAX`] events.
+    /// The timeline events in order of first occurrence. The list holds at most `Record::FACTS_MAX` events.
     pub timeline: Vec<TimelineEvent>,
-    /// The number of timeline events that were dropped because the timeline had reached [`Record::FACTS_MAX`].
+    /// The number of timeline events that were dropped because the timeline had reached `Record::FACTS_MAX`.
     pub facts_dropped: u64,
     /// The value of each metric in this run.
     pub measures: Vec<Metric>,
@@ -222,7 +216,7 @@ pub struct Record {
 
 impl Record {
     /// The maximum number of events in a timeline.
-    pub const FACTS_MAX: usize = 2_000;
+    pub(crate) const FACTS_MAX: usize = 2_000;
 }
 
 impl Outcome for Record {

@@ -15,6 +15,7 @@ use crate::model::Model;
 use crate::record::{DetailedRecord, TimelineEvent};
 use crate::replay::{Limit, Replay, RunLabel};
 use crate::run::Run;
+pub use history::{History, Occurrence, Transition, record_history};
 use pods::PodRecorder;
 use sampling::SamplingSchedule;
 use sim_kernel::SimTime;

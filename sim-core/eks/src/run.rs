@@ -17,7 +17,6 @@ mod whole_day;
 use crate::api_op::Level;
 use crate::cause::Cause;
 use crate::control_plane_placement::Placement;
-use crate::engine::Engine;
 use crate::engine::api_server::fleet::RollingUpdateReason;
 use crate::engine::api_server::memory::watch_cache_memory;
 use crate::engine::api_server::state::ApiLayer;
@@ -43,20 +42,19 @@ use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::{Change, Network, Plan, ZoneId};
 use crate::quantity::BYTES_PER_GB;
-use crate::record::Path;
-use crate::record::{Balance, CreationRecord, DetailedRecord, Details, EventKind, LastPod, PlacementRecord, Record};
+use crate::record::{
+    Balance, CreationRecord, DetailedRecord, Details, EventKind, LastPod, Path, PlacementRecord, Record,
+};
 use baseline::{PodSnapshot, baseline_snapshot_time_of};
-use effort::Effort;
+pub use effort::{Effort, retried_attempts};
+pub use placement::{ServingPod, instances, serving_pods, serving_pods_with_ordinals};
+pub use settling::settled_sizes;
 use sim_kernel::{Digest, LivelockError, RunKey, SimDuration, SimTime, Simulation, StreamId};
 use sim_study::{Case, Metric, ReplicableModel, Series, Unit};
 use sim_traffic::Flow;
 use splitting::RunSplitter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-// An alias that keeps the released name of this type working.
-#[doc(hidden)]
-pub use self::PerformanceCounters as RunCosts;
 
 const SIMULTANEOUS_EVENT_ORDER_STREAM: StreamId = StreamId::new("run/ties");
 /// The approximate number of events that are saved when an API request takes the steady-state fast path. The fast path
@@ -66,7 +64,7 @@ const EVENTS_SKIPPED_PER_FAST_PATH_REQUEST: u64 = 8;
 /// A run in progress. A clone produces exactly the same future events as the original.
 #[derive(Clone)]
 pub struct Run {
-    simulation: Simulation<Engine>,
+    simulation: Simulation<World>,
     replication: u32,
     placement: Placement,
     case: Case,
@@ -106,7 +104,7 @@ impl ReplicableModel for Run {
             let Some(at) = stops.into_iter().flatten().min().filter(|at| *at <= until) else { break };
             self.simulation.run_until(at)?;
             if self.baseline_snapshot_time.take_if(|due| *due == at).is_some() {
-                self.baseline = Some(PodSnapshot::capture(&self.simulation.model.0, at));
+                self.baseline = Some(PodSnapshot::capture(&self.simulation.model, at));
             } else if let Some(splitter) = &mut self.splitter {
                 splitter.advance(&mut self.simulation)?;
             }
@@ -116,7 +114,7 @@ impl ReplicableModel for Run {
 
     fn branch(&mut self, k: u32) {
         let now = self.simulation.now();
-        let world = &mut self.simulation.model.0;
+        let world = &mut self.simulation.model;
         world.key = world.key.branch(k);
         for kind in world.traffic.kinds() {
             world.traffic[kind].simulation.rekey(now, world.key);
@@ -126,12 +124,12 @@ impl ReplicableModel for Run {
     fn apply(&mut self, change: &Change) {
         let now = self.simulation.now();
         self.splitter.iter_mut().for_each(RunSplitter::on_change_applied);
-        self.simulation.act(|Engine(world), calendar| world.apply_unplanned_change(now, change, calendar));
+        self.simulation.act(|world, calendar| world.apply_unplanned_change(now, change, calendar));
     }
 
     /// Returns the fraction of the API servers and etcd members that are down.
     fn level(&self) -> f64 {
-        let world = &self.simulation.model.0;
+        let world = &self.simulation.model;
         let servers = world.api.servers.iter().map(|server| server.is_up());
         let parts: Vec<bool> =
             servers.chain(world.etcd.raft.ids().map(|member| world.etcd.raft.is_up(member))).collect();
@@ -211,7 +209,7 @@ impl Run {
         let plan = model_to_simulate(model);
         let mut world = World::new(plan.clone(), &placement, key, &mut calendar);
         world.start_reachability_sampling(replication == 0);
-        let mut simulation = Simulation::new(Engine(world));
+        let mut simulation = Simulation::new(world);
         *simulation.future() = calendar;
         let case = placement.case(&plan);
         let (baseline_snapshot_time, splitter) = (baseline_snapshot_time_of(&plan), RunSplitter::for_model(&plan));
@@ -233,8 +231,8 @@ impl Run {
         Effort::add_run(self.simulated_requests() - self.shared_requests);
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
         let extension = capacity_metrics::prepare_extension(&self.simulation);
-        self.simulation.act(|Engine(world), calendar| world.stop_batching_lease_requests(now, calendar));
-        let mut world = self.simulation.model.0;
+        self.simulation.act(|world, calendar| world.stop_batching_lease_requests(now, calendar));
+        let mut world = self.simulation.model;
         let zone_name = |zone: ZoneId| world.model.zone_name(zone);
         let placement = PlacementRecord {
             api_servers: self.placement.api_servers.iter().map(|zone| zone_name(*zone)).collect(),
@@ -268,7 +266,7 @@ impl Run {
         series.push(finish_etcd_database_size_series(&world.model, &mut world.etcd, now));
         series.extend(more_series);
         let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
-        if !model.objects.daily_load.rates.is_empty() {
+        if !model.objects.daily_load.rates.is_empty() && model.collection.prices_whole_day() {
             cost.follow_daily_load(whole_day::WholeDay::of(&model).as_ref().and_then(|day| day.lines.as_deref()));
         }
         // Only the simulation of stated traffic is read again.
@@ -419,7 +417,7 @@ impl Run {
 
     /// Returns the simulation state.
     pub(crate) fn world(&self) -> &World {
-        &self.simulation.model.0
+        &self.simulation.model
     }
 
     /// Returns the performance counters so far.
@@ -427,7 +425,7 @@ impl Run {
         PerformanceCounters {
             events: self.simulation.handled(),
             pending_peak: self.simulation.future().peak(),
-            requests_peak: self.simulation.model.0.requests.peak(),
+            requests_peak: self.simulation.model.requests.peak(),
         }
     }
 
@@ -454,7 +452,7 @@ impl Run {
     /// Returns the numbers of stated requests and calls so far.
     fn sent_retried_and_extrapolated(&mut self) -> [u64; 3] {
         let now = self.simulation.now();
-        let Some(traffic) = &mut self.simulation.model.0.traffic.stated else { return [0; 3] };
+        let Some(traffic) = &mut self.simulation.model.traffic.stated else { return [0; 3] };
         let reader = traffic.simulation.at(now);
         let windows = || reader.flows().iter().flat_map(|flow| &flow.windows);
         [windows().map(|counts| counts.sent).sum(), windows().map(|counts| counts.retries).sum(), reader.aggregated()]
@@ -464,7 +462,7 @@ impl Run {
     /// monitoring system would report. Workloads that neither use CPU nor receive requests are omitted.
     pub fn workload_usage(&mut self) -> BTreeMap<String, WorkloadUsage> {
         let now = self.simulation.now();
-        let world = &mut self.simulation.model.0;
+        let world = &mut self.simulation.model;
         collect_workload_usage(&world.model, &world.zones, &mut world.traffic, world.cpu.as_deref_mut(), now)
     }
 
@@ -476,23 +474,23 @@ impl Run {
 
     /// Returns the current state of the VPC.
     pub fn network(&self) -> &Network {
-        self.simulation.model.0.vpc.network()
+        self.simulation.model.vpc.network()
     }
 
     /// Returns the current network paths. Each blocked path includes the reason why it is blocked.
     pub fn paths(&self) -> Vec<Path> {
-        self.simulation.model.0.paths()
+        self.simulation.model.paths()
     }
 
     /// Returns the progress of cluster creation, if the run creates the cluster.
     pub fn creation(&self) -> Option<CreationRecord> {
-        self.simulation.model.0.creation_record()
+        self.simulation.model.creation_record()
     }
 
     /// Returns the numbers of open connections to the public and to the private API endpoint. Only the clients of kind
     /// `class`, such as `kubelet`, are counted.
     pub fn open_connections(&self, class: &str) -> (usize, usize) {
-        self.simulation.model.0.connections.count_open_by_endpoint_type(class)
+        self.simulation.model.connections.count_open_by_endpoint_type(class)
     }
 }
 

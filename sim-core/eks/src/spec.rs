@@ -36,7 +36,7 @@ mod workload;
 
 pub(crate) use compile_steps::compile_steps;
 pub use disruption_budget::PdbSpec;
-#[doc(hidden)]
+pub use notes::{NoteTopic, TrafficGuess};
 pub use pod_autoscaling::MetricGap;
 pub(crate) use scheduling::PodMatcher;
 pub use scheduling::{AffinitySpec, SpreadSpec};
@@ -81,7 +81,6 @@ impl<'m> Spec<'m> {
     }
 
     /// Returns the objects, for what they say about the input.
-    #[doc(hidden)]
     pub fn objects(self) -> &'m Objects {
         self.objects
     }
@@ -121,7 +120,6 @@ impl<'m> Spec<'m> {
     }
 
     /// Returns the node groups that keep their size only because the input does not say how far they may grow.
-    #[doc(hidden)]
     pub fn groups_with_assumed_maximum(self) -> &'m [String] {
         &self.objects.node_autoscaling.groups_with_assumed_maximum
     }

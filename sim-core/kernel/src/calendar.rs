@@ -187,7 +187,7 @@ impl<E: Copy> Calendar<E> {
     /// Most calls return an empty slice. The other calls return a new batch of a few dozen events. Most events that
     /// were scheduled long in advance appear in one of these batches, but some events never do.
     #[inline]
-    pub fn come_near(&mut self) -> &[E] {
+    pub(crate) fn come_near(&mut self) -> &[E] {
         match &self.shuffled_heap {
             None => self.ladder.take_upcoming(),
             Some(_) => &[],

@@ -44,13 +44,6 @@ impl Digest {
         *self = self.combine(hasher);
     }
 
-    /// The released name of [`Digest::record_event`].
-    #[doc(hidden)]
-    #[inline]
-    pub fn handled<E: Hash>(&mut self, now: SimTime, event: &E) {
-        self.record_event(now, event);
-    }
-
     #[inline]
     fn combine(self, hasher: EventHasher) -> Digest {
         Digest(folded_multiply(self.0.rotate_left(29) ^ hasher.sum, GOLDEN_RATIO).wrapping_add(PI_FRACTION_BITS))

@@ -25,8 +25,6 @@ mod syntax;
 mod validation;
 
 pub use error::DistributionError;
-#[doc(hidden)]
-pub use {Distribution as Law, DistributionError as LawError};
 
 use std::sync::Arc;
 
@@ -191,7 +189,7 @@ impl Distribution {
         SimDuration::from_secs_f64(self.sample(draw).min(MAX_DURATION_S))
     }
 
-    /// Returns a distribution that always yields this distribution's median. Runs without jitter (`--still`) use it.
+    /// Returns a distribution that always yields this distribution's median. Runs without jitter (`--no-jitter`) use it.
     #[must_use]
     pub fn still(&self) -> Self {
         Self(DistributionKind::Constant(self.median()))

@@ -8,12 +8,13 @@
 //! | Module | Contents |
 //! | --- | --- |
 //! | [`time`] | Simulated time, in integer nanoseconds |
+//! | [`duration_text`] | The syntax of durations, such as `1m30s` |
 //! | [`calendar`] | The queue of pending events |
 //! | [`model`] | The [`Model`] trait and the event loop |
 //! | [`random`] | Reproducible random numbers, each computed from a key |
 //! | [`distributions`] | Probability distributions and their text syntax |
 //! | [`stations`] | Queues, servers and token buckets |
-//! | [`statistics`] | Counters, histograms and time series |
+//! | [`statistics`] | Histograms, moments and time averages |
 //! | [`digest`] | A hash of all handled events, to check that runs are reproducible |
 //!
 //! A [`Simulation`] holds all the state of a run, so a clone continues exactly like the original.
@@ -47,10 +48,10 @@
 #![forbid(unsafe_code)]
 
 pub mod calendar;
+mod collections;
 pub mod digest;
 pub mod distributions;
-#[doc(hidden)]
-pub mod internal;
+pub mod duration_text;
 pub mod model;
 pub mod random;
 pub mod stations;
@@ -58,16 +59,9 @@ pub mod statistics;
 pub mod time;
 
 pub use calendar::{Calendar, Lane};
+pub use collections::{CompactSort, SortedMap, SortedSet, sorted_map, sorted_set};
 pub use digest::Digest;
 pub use distributions::{Distribution, DistributionError};
 pub use model::{LivelockError, Model, Simulation};
 pub use random::{Draw, RunKey, StreamId};
 pub use time::{SimDuration, SimTime};
-
-// Aliases that keep code written against earlier releases compiling.
-#[doc(hidden)]
-pub use {
-    distributions::{self as laws, Distribution as Law, DistributionError as LawError},
-    model::LivelockError as Stuck,
-    random::StreamId as Purpose,
-};

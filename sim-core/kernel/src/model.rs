@@ -7,10 +7,6 @@ use crate::calendar::Calendar;
 use crate::digest::Digest;
 use crate::time::SimTime;
 
-// An alias that keeps code written against earlier releases compiling.
-#[doc(hidden)]
-pub use self::LivelockError as Stuck;
-
 /// The maximum number of events at one instant. A run that exceeds it fails with [`LivelockError`].
 const MAX_EVENTS_PER_INSTANT: u64 = 10_000_000;
 

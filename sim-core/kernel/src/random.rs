@@ -29,10 +29,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::SimDuration;
 
-// An alias that keeps code written against earlier releases compiling.
-#[doc(hidden)]
-pub use self::StreamId as Purpose;
-
 /// The ID of an independent stream of random numbers, derived from a name such as `"etcd/fsync"`.
 ///
 /// The name seeds the stream, so changing the name changes the simulation's results.
@@ -210,7 +206,7 @@ pub(crate) fn word_to_uniform(word: u64) -> f64 {
 ///
 /// Source: algorithm AS 241, PPND16 (Wichura, Applied Statistics 37, 1988).
 #[must_use]
-pub fn standard_normal_quantile(p: f64) -> f64 {
+pub(crate) fn standard_normal_quantile(p: f64) -> f64 {
     let q = p - 0.5;
     if q.abs() <= 0.425 {
         return q * evaluate_rational_function(0.180_625 - q * q, &CENTRAL_COEFFICIENTS);

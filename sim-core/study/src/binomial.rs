@@ -54,14 +54,6 @@ fn bisect(predicate: impl Fn(f64) -> bool) -> f64 {
     low
 }
 
-/// Returns the 95 % confidence interval of the `q`-quantile as two 1-based positions among `n` sorted values (David and
-/// Nagaraja, Order Statistics, 7.1). A position is `None` if `n` is too small to determine that bound.
-pub fn quantile_ranks(n: u32, q: f64) -> [Option<u32>; 2] {
-    let low = (1..=n).take_while(|rank| cdf(i64::from(*rank) - 1, n, q) <= 0.025).last();
-    let high = (1..=n).find(|rank| cdf(i64::from(*rank) - 1, n, q) >= 0.975);
-    [low, high]
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -79,19 +71,6 @@ mod tests {
                 found.iter().zip(expected).all(|(found, expected)| (found - expected).abs() < 1e-6),
                 "{x} {n}: {found:?}"
             );
-        }
-    }
-
-    #[test]
-    fn quantile_ranks_are_unbounded_for_small_samples() {
-        for (n, q, expected) in [
-            (18, 0.5, [Some(5), Some(14)]),
-            (36, 0.9, [Some(29), Some(36)]),
-            (200, 0.95, [Some(184), Some(197)]),
-            (18, 0.9, [Some(13), None]),
-            (1, 0.5, [None, None]),
-        ] {
-            assert_eq!(quantile_ranks(n, q), expected, "{n} {q}");
         }
     }
 

@@ -3,8 +3,7 @@
 use crate::model::{Better, Case, Unit};
 use crate::stratified_mean::{Mean, Point};
 use crate::student_t::critical_value;
-use crate::verdict::Decision;
-use crate::verdict::MIN_RUNS_FOR_INTERVAL;
+use crate::verdict::{Decision, MIN_RUNS_FOR_INTERVAL};
 use serde::{Deserialize, Serialize};
 
 /// The aggregated results of all replications of one plan (simulation input).

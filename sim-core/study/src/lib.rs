@@ -35,35 +35,18 @@ mod verdict;
 mod worst_of;
 pub mod years;
 
-pub use binomial::{quantile_ranks, share};
+pub use binomial::share;
 pub use early_rejection::misses_by_far;
 pub use findings::{Band, CaseFindings, Estimate, Findings, RunRow};
-pub use latency_histogram::{LatencyHistogram, NOT_SERVED_S};
+pub use latency_histogram::{LatencyHistogram, LatencyRecorder, NOT_SERVED_S};
+pub use limit::misses_limit;
 pub use model::{Better, Case, Metric, Outcome, ReplicableModel, Series, Unit};
 pub use objective::{Bound, Objective};
 pub use paired::{paired, paired_among};
-pub use pooling::{LatencyDistribution, is_pooled};
+pub use pooling::{LatencyDistribution, excess_metric, is_pooled, pooled_metric};
 pub use replicate::{
     ReplicationResults, ReplicationRunner, Replications, RunCache, SharedStart, StudyError, recorded, replicate,
 };
+pub use rules::{FAILING_FRACTION_MAX, RunStatus, is_frequent, may_hide_miss, worst_verdict};
 pub use stratified_mean::{Mean, Point};
 pub use verdict::{AnalysisSchedule, Decision, InterimAnalysis, VerdictStatus};
-
-/// Items for the other crates of ekssim. They are not part of the API.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::latency_histogram::LatencyRecorder;
-    pub use crate::limit::{MIN_PASSING_RUNS_FOR_EARLY_VERDICT, misses_limit};
-    pub use crate::pooling::{excess_metric, pooled_metric};
-    pub use crate::rules::{
-        FAILING_FRACTION_MAX, RunStatus, VERDICTS_WORST_FIRST, is_frequent, may_hide_miss, worst_verdict,
-    };
-}
-
-// Aliases that keep code written against earlier releases compiling.
-#[doc(hidden)]
-pub use {
-    model::Metric as Measure, model::ReplicableModel as Subject, replicate::ReplicationResults as Study,
-    replicate::ReplicationRunner as Replicated, replicate::RunCache as Finished, verdict::AnalysisSchedule as Looks,
-    verdict::InterimAnalysis as Look, verdict::VerdictStatus as Judged,
-};

@@ -9,7 +9,7 @@ use crate::verdict::{Decision, InterimAnalysis, MIN_RUNS_FOR_INTERVAL, SIGNIFICA
 
 /// A limit is met once this many runs have completed and none has exceeded it. With 95 % confidence, the probability
 /// that a run exceeds the limit is then below 19 %.
-pub const MIN_PASSING_RUNS_FOR_EARLY_VERDICT: u32 = 18;
+pub(crate) const MIN_PASSING_RUNS_FOR_EARLY_VERDICT: u32 = 18;
 
 /// Returns whether the runs show that a limit holds with a probability below `required`. `all` is the number of runs,
 /// and `failed` is the number that exceeded the limit. The significance level is divided by `tests`, the number of such

@@ -8,7 +8,7 @@ use crate::latency_histogram::{LatencyHistogram, LatencyRecorder, NOT_SERVED_S};
 use crate::objective::Objective;
 use crate::stratified_mean::{Mean, Point};
 use serde::{Deserialize, Serialize};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The runs of a case share this many histograms, which bounds the memory. Each is one observation for the interval.
 const BATCHES_PER_CASE: u32 = 12;

@@ -6,7 +6,7 @@ use crate::objective::Objective;
 use crate::verdict::VerdictStatus;
 
 /// The verdicts from worst to best.
-pub const VERDICTS_WORST_FIRST: [VerdictStatus; 4] =
+pub(crate) const VERDICTS_WORST_FIRST: [VerdictStatus; 4] =
     [VerdictStatus::Missed, VerdictStatus::Unknown, VerdictStatus::Open, VerdictStatus::Met];
 
 /// The fraction of runs that may fail. A limit or a cluster size must hold in 9 runs of 10.

@@ -5,7 +5,7 @@
 //! the degrees of freedom).
 
 use crate::student_t::critical_value;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// One run's contribution to the ratio estimate sum(`y`) / sum(`x`). For a plain mean, `y` is the value and `x` is 1.
 /// Both are 0 for a run without a value.
@@ -28,7 +28,7 @@ pub struct Mean {
     pub error: f64,
     /// The degrees of freedom of the standard error; 0 with a single run.
     pub freedom: u32,
-    /// The skewness of the estimator's distribution. [`Mean::interval`] uses it to extend the confidence interval
+    /// The skewness of the estimator's distribution. `Mean::interval` uses it to extend the confidence interval
     /// towards the long tail.
     pub skewness: f64,
 }
@@ -69,7 +69,7 @@ impl Mean {
 
     /// Returns the confidence interval at significance level `p`, corrected for skewness (Hall 1992), or `None` with a
     /// single run.
-    pub fn interval(&self, p: f64) -> Option<[f64; 2]> {
+    pub(crate) fn interval(&self, p: f64) -> Option<[f64; 2]> {
         if self.error == 0.0 {
             return (self.freedom > 0).then_some([self.value; 2]);
         }

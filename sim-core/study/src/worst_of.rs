@@ -4,20 +4,11 @@ use crate::findings::{CaseFindings, Estimate, Findings, RunRow};
 
 impl Findings {
     /// Combines `studies` into findings that contain only `metrics`. For each replication and metric, the result has
-    /// the highest value of any study. Only the replications that all studies have completed are included. Returns
-    /// `None` if `studies` is empty.
+    /// the worst value of any study. Only the replications that all studies have completed are included. Returns `None`
+    /// if `studies` is empty.
     ///
     /// The cases are those of the first study. They serve only to weight the runs, and have no estimates.
-    pub fn highest_per_replication(studies: &[&Findings], metrics: &[&str]) -> Option<Findings> {
-        Findings::combine(studies, metrics, f64::max)
-    }
-
-    /// Like [`Findings::highest_per_replication`], but takes the lowest value of a metric for which more is better.
     pub fn worst_per_replication(studies: &[&Findings], metrics: &[&str]) -> Option<Findings> {
-        Findings::combine(studies, metrics, f64::min)
-    }
-
-    fn combine(studies: &[&Findings], metrics: &[&str], if_more_is_better: fn(f64, f64) -> f64) -> Option<Findings> {
         let first = *studies.first()?;
         let replications = studies.iter().map(|study| study.runs.len()).min()?;
         let total: Vec<Estimate> =
@@ -27,7 +18,7 @@ impl Findings {
             .map(|run| RunRow { replication: run.replication, case: run.case, values: vec![], unfinished: vec![] })
             .collect();
         for estimate in &total {
-            let choose = if estimate.better == crate::Better::Up { if_more_is_better } else { f64::max };
+            let choose = if estimate.better == crate::Better::Up { f64::min } else { f64::max };
             append_chosen_values(&mut runs, studies, &estimate.name, choose);
         }
         let without_estimates = |case: &CaseFindings| CaseFindings {

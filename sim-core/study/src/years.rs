@@ -9,10 +9,6 @@ pub use rate::Rate;
 use crate::stratified_mean::{Mean, Point};
 use serde::Serialize;
 
-// Aliases that keep code written against earlier releases compiling.
-#[doc(hidden)]
-pub use {self::IntervalEstimate as Within, distribution::DowntimeDistribution as Years};
-
 /// The number of minutes in a year of 365.25 days.
 pub const MINUTES_OF_A_YEAR: f64 = 525_960.0;
 

@@ -23,7 +23,6 @@ impl Traffic {
     }
 
     /// Like [`Traffic::drained_flows`], but without the copy. The simulation must not be used afterwards.
-    #[doc(hidden)]
     pub fn take_drained_flows(&mut self, now: SimTime) -> Vec<Flow> {
         self.catch_up(now);
         self.stop_aggregating(now);

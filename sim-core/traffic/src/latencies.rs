@@ -24,7 +24,7 @@ pub struct Latencies {
 impl Latencies {
     /// Records one latency.
     #[inline(always)]
-    pub fn record(&mut self, value: SimDuration) {
+    pub(crate) fn record(&mut self, value: SimDuration) {
         self.record_times(value, 1);
     }
 
@@ -40,7 +40,7 @@ impl Latencies {
     }
 
     /// Adds the latencies recorded in `other`.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         if other.count == 0 {
             return;
         }

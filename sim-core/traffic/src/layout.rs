@@ -274,12 +274,12 @@ impl BalancerKind {
     }
 
     /// Returns whether this type supports zonal shift.
-    pub fn can_shift(self) -> bool {
+    pub(crate) fn can_shift(self) -> bool {
         matches!(self, Self::Application | Self::Network)
     }
 
     /// Returns whether this type routes to all targets when none is healthy.
-    pub fn fails_open(self) -> bool {
+    pub(crate) fn fails_open(self) -> bool {
         matches!(self, Self::Application | Self::Network)
     }
 }

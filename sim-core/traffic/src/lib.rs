@@ -61,6 +61,7 @@ pub use aggregation::Aggregation;
 pub use balancing::*;
 pub use call_options::{Alternative, ClassCost};
 pub use change::{Change, Endpoint, Impairment, Node, Process};
+pub use components::network_acls::{DisruptedSubnet, SubnetMember};
 pub use components::quota::Quota as CpuQuota;
 pub use dial::Dial;
 pub use ids::{BalancerId, GroupId, NodeId, PodId, ServiceId, SourceId, ZoneId};
@@ -79,15 +80,3 @@ pub use reader::Reader;
 pub use tcp::Tcp;
 pub use topology::*;
 pub use traffic::Traffic;
-
-/// Items that only the other crates of ekssim use. They are not part of the API.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::components::network_acls::{DisruptedSubnet, SubnetMember};
-}
-
-// Aliases that keep the released names of these types working.
-#[doc(hidden)]
-pub use {
-    layout::TrafficDistribution as Distribution, outcomes::BalancerEvent as Moment, outcomes::FailureSummary as Loss,
-};

@@ -89,7 +89,6 @@ impl Traffic {
 
 impl Reader<'_> {
     /// Returns the last time at which a request had to wait long for CPU, as it does on a saturated node.
-    #[doc(hidden)]
     pub fn long_cpu_wait_at(self) -> Option<SimTime> {
         self.0.long_cpu_wait_at
     }

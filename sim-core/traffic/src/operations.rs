@@ -28,7 +28,7 @@ pub struct Operation {
 
 impl Operation {
     /// The maximum number of operations per Service.
-    pub const MAX: usize = 255;
+    pub(crate) const MAX: usize = 255;
 
     /// Creates an operation without steps or its own service time.
     pub fn new(weight: f64) -> Self {

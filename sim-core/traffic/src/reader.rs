@@ -75,7 +75,6 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns only [`PodLoad::probe`], which is `None` also if the pod was never added.
-    #[doc(hidden)]
     pub fn probe_wait(self, pod: PodId) -> Option<SimDuration> {
         self.0.probe_wait(&self.0.servers[self.0.server_ids_by_pod.get(&pod)?.index()])
     }
@@ -90,7 +89,6 @@ impl<'a> Reader<'a> {
 
     /// Returns a pod's busy workers and its queued requests, or `None` if the pod was never added. While request counts
     /// are extrapolated, they are those of the moment at which that began.
-    #[doc(hidden)]
     pub fn busy_workers_and_queue(self, pod: PodId) -> Option<[u64; 2]> {
         let (server, now) =
             (&self.0.servers[self.0.server_ids_by_pod.get(&pod)?.index()], self.0.requests_simulated_until());
@@ -137,7 +135,6 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns whether a group has an unhealthy target whose health checks wait too long behind its requests.
-    #[doc(hidden)]
     pub fn has_busy_target(self, group: GroupId) -> bool {
         let registered = self.0.target_groups[group.index()].registered_targets.values();
         registered

@@ -2,8 +2,9 @@
 
 use super::{Inputs, OutputOptions, ScenarioArgs, help, parse_percent, parse_seed};
 use crate::cli::exit::Failure;
+use crate::runs::{Header, Shard};
+use crate::{StoppingRule, Store};
 use clap::{Arg, Args, ValueEnum, ValueHint};
-use ekssim::{Header, Shard, StoppingRule, Store};
 use std::path::PathBuf;
 
 /// The input, replication and output options.
@@ -101,8 +102,8 @@ impl CommonArgs {
     }
 
     /// Returns the options for runs that no signal handler or progress bar follows.
-    pub fn run_options(&self) -> ekssim::RunOptions<'static> {
-        ekssim::RunOptions {
+    pub fn run_options(&self) -> crate::RunOptions<'static> {
+        crate::RunOptions {
             seed: self.seed,
             runs: self.replication_rule().unwrap_or_default(),
             threads: self.threads,

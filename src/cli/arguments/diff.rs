@@ -1,8 +1,8 @@
 //! The options of `ekssim diff`.
 
 use super::{CommonArgs, help, scenario_name_parser};
+use crate::studies::CostLimit;
 use clap::{Arg, Args, ValueHint};
-use ekssim::studies::CostLimit;
 use std::path::PathBuf;
 
 /// `ekssim diff`.

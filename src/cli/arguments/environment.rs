@@ -3,8 +3,8 @@
 use super::Arguments;
 use crate::cli::shell;
 use clap::Parser;
-use scenarios::Suite;
-use scenarios::internal::{find_built_in, has_environment};
+use scenarios::repository::has_environment;
+use scenarios::{Suite, find_built_in};
 use std::ffi::OsString;
 use std::path::Path;
 use std::sync::LazyLock;

@@ -84,7 +84,7 @@ impl Init {
 }
 
 fn parse_name(text: &str) -> Result<String, &'static str> {
-    if text.starts_with(char::is_alphabetic) && scenarios::internal::check_namespace(text).is_ok() {
+    if text.starts_with(char::is_alphabetic) && scenarios::repository::check_namespace(text).is_ok() {
         return Ok(text.to_owned());
     }
     Err("expected a name of lowercase letters, digits and hyphens, such as api")

@@ -4,7 +4,7 @@ use super::terraform_variables::TerraformVariables;
 use super::{help, parse_percent};
 use clap::{Args, ValueHint};
 use scenarios::environment::Variables;
-use scenarios::internal::FolderOptions;
+use scenarios::repository::FolderOptions;
 use scenarios::{Filenames, Imported, InputErrors};
 use sim_eks::prices::SavingsPlans;
 use sim_eks::quantity::parse_duration;
@@ -85,7 +85,7 @@ pub struct Inputs {
     pub sets: Vec<String>,
 
     /// Use the median of every distribution and disable jitter, so that you can check times by hand
-    #[arg(long = "no-jitter", visible_alias = "still")]
+    #[arg(long = "no-jitter")]
     #[arg(help_heading = help::SCENARIO)]
     pub no_jitter: bool,
 
@@ -222,7 +222,7 @@ impl InputFiles {
     }
 
     /// Returns the files with all options for reading them.
-    pub fn with_variables(&self, variables: Option<Variables>) -> scenarios::internal::InputFiles<'_> {
+    pub fn with_variables(&self, variables: Option<Variables>) -> scenarios::InputFiles<'_> {
         let names = Filenames { paths: &self.filenames, recursive: self.recursive, variables };
         let folders = FolderOptions {
             environment: self.environment.as_deref(),
@@ -233,12 +233,12 @@ impl InputFiles {
             threads: self.threads_option,
             command: &super::environment::COMMAND_WITHOUT_NAME,
         };
-        scenarios::internal::InputFiles { names, namespace: self.namespace.as_deref(), folders }
+        scenarios::InputFiles { names, namespace: self.namespace.as_deref(), folders }
     }
 }
 
 fn parse_namespace(text: &str) -> Result<String, &'static str> {
-    scenarios::internal::check_namespace(text).map(|()| text.to_owned())
+    scenarios::repository::check_namespace(text).map(|()| text.to_owned())
 }
 
 fn parse_savings_plan(text: &str) -> Result<String, String> {

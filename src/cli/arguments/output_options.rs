@@ -26,6 +26,12 @@ pub struct OutputOptions {
     #[arg(long)]
     #[arg(help_heading = help::OUTPUT)]
     pub fail_on_open: bool,
+
+    /// Write no report.html and no charts, which is faster. Earlier ones in --out are removed, and `ekssim report DIR` can
+    /// draw them later
+    #[arg(long, env = "EKSSIM_NO_PAGE", hide_env_values = true, value_parser = clap::builder::FalseyValueParser::new())]
+    #[arg(help_heading = help::OUTPUT)]
+    pub no_page: bool,
 }
 
 impl OutputOptions {

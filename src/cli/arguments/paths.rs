@@ -6,7 +6,9 @@ use super::{
 };
 use crate::cli::exit::Failure;
 use clap::{Args, ValueHint};
-use scenarios::internal::{TomlKind, find_built_in, is_experiment_file};
+use scenarios::find_built_in;
+use scenarios::fis::is_experiment_file;
+use scenarios::repository::settings_files::TomlKind;
 use std::path::{Path, PathBuf};
 
 /// The scenario of a study whose command line names only a cluster.

@@ -2,9 +2,9 @@
 
 use super::common::hide_verdict_option;
 use super::{CommonArgs, InputPaths, OutputOptions, help, scenario_name_parser};
+use crate::studies::{INCIDENTS, ROUTINE_CHANGES};
 use clap::{Args, ValueHint};
-use ekssim::studies::{INCIDENTS, ROUTINE_CHANGES};
-use scenarios::internal::parse_factor;
+use scenarios::growth::parse_factor;
 use sim_study::years::Rate;
 use std::path::PathBuf;
 
@@ -98,7 +98,7 @@ pub struct Sweep {
     pub paths: Vec<String>,
 
     /// A metric to report in addition to those of the objectives (repeatable)
-    #[arg(long = "metric", visible_alias = "measure", value_name = "NAME")]
+    #[arg(long = "metric", value_name = "NAME")]
     pub measures: Vec<String>,
 
     /// The input, replication and output options.
@@ -209,13 +209,13 @@ pub struct Availability {
     pub paths: InputPaths,
 
     /// Yearly availability target
-    #[arg(long = "target", visible_aliases = ["keep", "objective"])]
+    #[arg(long = "target", visible_alias = "objective")]
     #[arg(value_name = "PERCENT", default_value = "99.95%", value_parser = parse_availability_target)]
     pub keep: f64,
 
     /// The metric that defines downtime, such as traffic.availability or workload.web.availability [default:
     /// service.availability, which judges each service and reports the worst]
-    #[arg(long = "metric", visible_alias = "measure", value_name = "NAME")]
+    #[arg(long = "metric", value_name = "NAME")]
     pub measure: Option<String>,
 
     /// Number of rollouts per year, each of one workload [default: one a week of each Deployment]

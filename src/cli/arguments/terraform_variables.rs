@@ -2,8 +2,8 @@
 
 use super::help;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches, ValueHint};
-use scenarios::internal::TerraformAssignment;
-use sim_kernel::internal::SortedMap;
+use scenarios::TerraformAssignment;
+use sim_kernel::SortedMap;
 use std::path::Path;
 
 const VAR: &str = "var";

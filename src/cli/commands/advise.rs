@@ -9,10 +9,10 @@ use crate::cli::arguments::{Advise, Inputs};
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::output;
 use crate::cli::signals::Signals;
-use ekssim::studies::{
+use crate::studies::{
     self, Advice, Advisor, AssumptionCheck, Baseline, Depth, StudyDefinition, StudyResult, WeaknessPatch,
 };
-use ekssim::{Report, RunOptions};
+use crate::{Report, RunOptions};
 use sim_eks::spec::Spec;
 use sim_study::StudyError;
 use std::time::Duration;
@@ -29,7 +29,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
             .map(|(patcher, loader)| (Some(patcher), loader))?,
         None => (None, ModelLoader::new(&scenario_args)?),
     };
-    let model = reports::internal::base_scenario(loader.load(&[])?);
+    let model = reports::diagnosis::scope::base_scenario(loader.load(&[])?);
     if let Some(reason) = Spec::of(&model).why_not_applicable() {
         return Err(Failure::Usage(format!("{scenario}: {reason}")));
     }

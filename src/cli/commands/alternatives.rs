@@ -3,13 +3,14 @@
 use super::execution::{Execution, observed};
 use super::model_loader::ModelLoader;
 use super::next_step::Request;
+use crate::RunOptions;
 use crate::cli::arguments::Compare;
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::progress_bar::ProgressDisplay;
 use crate::cli::signals::Signals;
-use ekssim::studies::Phase;
-use ekssim::what_if::Comparison;
-use ekssim::{PlannedRuns, RunOptions};
+use crate::runs::PlannedRuns;
+use crate::studies::Phase;
+use crate::what_if::Comparison;
 use sim_eks::Model;
 use std::sync::Arc;
 

@@ -10,11 +10,11 @@ use crate::cli::arguments::{self, CommonArgs, Inputs, env_lookup};
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::signals::Signals;
 use crate::cli::{output, terminal};
-use ekssim::PlannedRuns;
-use ekssim::studies::{Audit, AuditReport, Observer, StudyDefinition, StudyResult, WeaknessPatch};
+use crate::runs::PlannedRuns;
+use crate::studies::{Audit, AuditReport, Observer, StudyDefinition, StudyResult, WeaknessPatch};
 use environment::Environment;
-use reports::internal::audit::AuditData;
-use scenarios::internal::with_accepted_weaknesses;
+use reports::results::audit::AuditData;
+use scenarios::scenario::accepted_file::with_accepted_weaknesses;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
@@ -160,7 +160,7 @@ fn accept_all(file: &Path, names: &[String]) -> Result<(), Failure> {
     // A rename alone would replace a read-only file, and a link instead of the file that it points to.
     let target = std::fs::File::options().append(true).create(true).open(file).and_then(|_| file.canonicalize());
     target
-        .and_then(|target| reports::internal::replace_file(&target, |new| new.write_all(text.as_bytes())))
+        .and_then(|target| reports::formats::write::replace_file(&target, |new| new.write_all(text.as_bytes())))
         .map_err(|error| Failure::System(format!("cannot write {path}: {error}")))?;
     let noun = if added == 1 { "weakness" } else { "weaknesses" };
     terminal::print_stderr(&reports::harmless(&format!(

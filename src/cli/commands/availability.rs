@@ -5,7 +5,7 @@ use super::known_metrics::KnownMetrics;
 use super::model_loader::{ModelLoader, NO_INCIDENT_SCENARIO};
 use crate::cli::arguments::Availability;
 use crate::cli::exit::{Completion, Failure};
-use ekssim::studies::{self, year_with_objects};
+use crate::studies::{self, incidents_of_year};
 use sim_study::years::Rate;
 
 /// The metric for the fraction of failed connections to services.
@@ -26,9 +26,9 @@ pub fn availability(arguments: &Availability) -> Result<Completion, Failure> {
     }
     let rollouts = arguments.rollouts.map(|rate| ("rollout".to_owned(), Rate::known(rate)));
     let custom_rates: Vec<_> = arguments.rates.iter().cloned().chain(rollouts).collect();
-    let (incidents, objects) = year_with_objects(&loader.source(), &custom_rates)?;
+    let incidents = incidents_of_year(&loader.source(), &custom_rates)?;
     let study = studies::Availability { keep: arguments.keep, measure: metric.to_owned(), incidents };
-    execute_study(&arguments.common, &loader.load_fit_check(), &study.with_objects(objects))
+    execute_study(&arguments.common, &loader.load_fit_check(), &study)
 }
 
 /// Checks that the cluster's runs have a metric with this name, and that downtime can be computed from it.

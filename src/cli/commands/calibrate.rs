@@ -6,9 +6,9 @@ use super::known_metrics::KnownMetrics;
 use super::model_loader::ModelLoader;
 use crate::cli::arguments::Calibrate;
 use crate::cli::exit::{Completion, Failure};
-use ekssim::studies::{Calibration, DrillComparison};
+use crate::studies::{Calibration, DrillComparison};
 use scenarios::drill::Observations;
-use scenarios::internal::{experiment_clock, is_experiment_file};
+use scenarios::fis::{experiment_clock, is_experiment_file};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -3,22 +3,24 @@
 
 use super::execution::failure_from_study_error;
 use super::model_loader::ModelLoader;
+use crate::RunOptions;
 use crate::cli::arguments::{Check, CheckFormat, InputFiles, Inputs, ScenarioArgs, env_lookup, is_input_path};
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::signals::Signals;
 use crate::cli::terminal;
-use ekssim::RunOptions;
-use ekssim::studies::{FitCheck, Source};
-use reports::fit::Fit;
+use crate::studies::{FitCheck, Source};
+use reports::diagnosis::fit::Fit;
 use reports::{RunWarning, Style, harmless, network_line};
-use scenarios::internal::ReplicaSafety;
-use scenarios::internal::{AccountEntry, Fate, SKIPPED_FILE_PLACE, TERRAFORM_SOURCE_FIELD};
-use scenarios::{Filenames, Finding, Imported, InputError, InputErrors, Request, findings};
+use scenarios::account::{AccountEntry, Fate};
+use scenarios::replica_safety::ReplicaSafety;
+use scenarios::{
+    Filenames, Finding, Imported, InputError, InputErrors, Request, SKIPPED_FILE_PLACE, TERRAFORM_SOURCE_FIELD,
+    findings,
+};
 use serde_json::json;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::Availability;
-use sim_eks::objects::{Defect, Severity};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Availability, Defect, Diagnostic, DiagnosticKind, Severity};
 use sim_eks::plan::{Cluster, Note, NoteKind};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
@@ -114,7 +116,7 @@ pub fn check(arguments: &Check) -> Result<Completion, Failure> {
 fn is_eksctl_file(path: &Path) -> bool {
     path.extension()
         .is_some_and(|extension| ["yaml", "yml", "json"].iter().any(|it| extension.eq_ignore_ascii_case(it)))
-        && !scenarios::internal::is_experiment_file(path)
+        && !scenarios::fis::is_experiment_file(path)
 }
 
 fn check_eksctl_file(input: &str, inputs: &Inputs) -> Result<CheckResult, Failure> {
@@ -186,9 +188,9 @@ fn check_scenario_or_files(
         |poor: RunWarning| Note { kind: NoteKind::Warning, place: String::new(), field: poor.kind, text: poor.text };
     let mut defects = std::mem::take(&mut model.objects.defects);
     defects.retain(|defect| defect.accepted.is_none());
-    let quotas = ekssim::studies::quota_warnings(&model);
+    let quotas = crate::studies::quota_warnings(&model);
     if quotas.is_empty() && imported.is_some_and(|files| files.has_cluster() && files.has_workloads()) {
-        defects.extend(ekssim::studies::thin_margins(&model));
+        defects.extend(crate::studies::thin_margins(&model));
     }
     let unlisted = defects.iter().filter(|it| !it.is_of_diagnostic()).cloned();
     let unlisted =

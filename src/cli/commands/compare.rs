@@ -7,7 +7,8 @@ use crate::cli::arguments::{Compare, Format};
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::signals::Signals;
 use crate::cli::{output, shell, terminal};
-use reports::internal::answer::{Entry, Topic};
+use reports::answer::Entry;
+use reports::results::short_answer::Topic;
 use reports::{RunResults, StudyResult, Style};
 use std::path::Path;
 
@@ -86,7 +87,7 @@ fn compare_studies(arguments: &Compare) -> Result<StudyResult, Failure> {
 /// Prints the comparison. Files are written only if `--out` is given, because the comparison is cheap to repeat.
 fn print_comparison(result: StudyResult, Compare { common, .. }: &Compare) -> Result<Completion, Failure> {
     let result = StudyResult {
-        program: ekssim::PROGRAM.to_owned(),
+        program: crate::PROGRAM.to_owned(),
         command: shell::reproduction_command(&shell::result_affecting_arguments()),
         ..result
     };
@@ -101,10 +102,10 @@ fn print_comparison(result: StudyResult, Compare { common, .. }: &Compare) -> Re
 
 /// Returns whether the argument is a scenario to run, as opposed to a stored result.
 fn is_scenario(first: &Path) -> bool {
-    let is_built_in = || first.to_str().and_then(scenarios::internal::find_built_in).is_some();
+    let is_built_in = || first.to_str().and_then(scenarios::find_built_in).is_some();
     !first.is_dir()
         && (is_built_in()
-            || scenarios::internal::is_experiment_file(first)
+            || scenarios::fis::is_experiment_file(first)
             || first.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml")))
 }
 

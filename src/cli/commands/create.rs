@@ -30,7 +30,7 @@ pub fn create(arguments: &Create) -> Result<Completion, Failure> {
     let request =
         Request { scenario: "create", cluster: arguments.cluster.as_deref(), sets: &sets, still: arguments.no_jitter };
     let extras = Extras { variables, imported: imported.as_ref(), ..Extras::default() };
-    let model = Arc::new(scenarios::load_creation_model(&request, extras)?);
+    let model = Arc::new(scenarios::load_creation(&request, extras)?);
     let mut runs = Vec::new();
     for replication in 0..arguments.replications {
         runs.push(simulate_creation(&model, arguments.seed, replication)?);

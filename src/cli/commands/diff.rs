@@ -5,9 +5,8 @@ use super::model_loader::ModelLoader;
 use super::next_step::Request;
 use crate::cli::arguments::{Diff, env_lookup};
 use crate::cli::exit::{Completion, Failure};
-use ekssim::studies::{self, DiffScenarios, EnvironmentDiffs, FitCheck, Limits, StudyDefinition};
-use scenarios::internal::EnvironmentComparisons;
-use scenarios::{Comparison, Suite};
+use crate::studies::{self, DiffScenarios, EnvironmentDiffs, FitCheck, Limits, StudyDefinition};
+use scenarios::{Comparison, EnvironmentComparisons, Suite};
 use std::path::{Path, PathBuf};
 
 /// The maximum number of scenarios in one diff.
@@ -23,7 +22,7 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
     let scenario_args = arguments.common.with_scenario("");
     let shared = scenario_args.inputs.input_files.with_variables(env_lookup(scenario_args.inputs.env));
     let (mut comparisons, untouched) = match &arguments.sides[..] {
-        [plan] => (vec![(String::new(), Comparison::of_plan_with(plan, &shared)?)], Vec::new()),
+        [plan] => (vec![(String::new(), Comparison::of_plan(plan, &shared)?)], Vec::new()),
         sides => {
             let (before, after) =
                 if sides.is_empty() { (&arguments.before[..], &arguments.after[..]) } else { sides.split_at(1) };
@@ -32,9 +31,12 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
         }
     };
     comparisons.iter_mut().for_each(|(_, comparison)| comparison.accept(&arguments.accept));
-    let mut limits = Limits::default();
-    limits.fails_on_deletion = arguments.fail_on_deletion;
-    (limits.threshold, limits.cost) = (arguments.threshold.unwrap_or(limits.threshold), arguments.max_cost_increase);
+    let defaults = Limits::default();
+    let limits = Limits {
+        fails_on_deletion: arguments.fail_on_deletion,
+        threshold: arguments.threshold.unwrap_or(defaults.threshold),
+        cost: arguments.max_cost_increase,
+    };
     // Compare the user's measurements with the old configuration, because they were taken before the change.
     let load = |(_, it): &(String, Comparison)| ModelLoader::with_imported(&scenario_args, it.before().cloned());
     let loaders = comparisons.iter().map(load).collect::<Result<Vec<_>, _>>()?;
@@ -51,7 +53,7 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
         &fit,
         request,
         |options| diff.work(options),
-        |options, _| diff.answer(options),
+        |options, observer| diff.answer(options, observer),
     )
 }
 
@@ -87,10 +89,13 @@ fn select_scenarios(arguments: &Diff) -> Result<DiffScenarios, Failure> {
         Suite::numbered(number).ok_or_else(|| Failure::Usage(format!("--suite: expected 1, 2 or 3, found {number}")))
     };
     let is_default = arguments.scenarios.is_empty();
-    let mut scenarios = DiffScenarios::default();
-    scenarios.suite = arguments.suite.map(suite).transpose()?;
-    (scenarios.follows_change, scenarios.is_exhaustive) = (is_default, arguments.exhaustive);
-    scenarios.named.clone_from(&arguments.scenarios);
+    let mut scenarios = DiffScenarios {
+        suite: arguments.suite.map(suite).transpose()?,
+        follows_change: is_default,
+        is_exhaustive: arguments.exhaustive,
+        named: arguments.scenarios.clone(),
+        of_sides: None,
+    };
     let scenario_file = |path: &PathBuf| {
         let is_toml = path.extension().is_some_and(|extension| extension == "toml") && path.is_file();
         is_toml.then(|| path.to_string_lossy().into_owned())

@@ -7,9 +7,10 @@ use crate::cli::exit::{Completion, Failure};
 use crate::cli::progress_bar::ProgressDisplay;
 use crate::cli::signals::Signals;
 use crate::cli::{output, shell, terminal};
-use ekssim::studies::{FitCheck, Observer, StudyDefinition, StudyResult};
-use ekssim::{Header, PROGRAM, PlannedRuns, RunOptions, Shard, Store};
-use reports::internal::answer::Answer;
+use crate::runs::{Header, PlannedRuns, Shard};
+use crate::studies::{FitCheck, Observer, StudyDefinition, StudyResult};
+use crate::{PROGRAM, RunOptions, Store};
+use reports::answer::Answer;
 use sim_eks::quantity::counted;
 use sim_study::StudyError;
 use std::fs;
@@ -47,7 +48,7 @@ pub(super) fn execute_scenario_study(
         fit,
         Request { scenario, ..Request::default() },
         |options| definition.work(options),
-        |options, observer| definition.answer_observed(options, observer),
+        |options, observer| definition.answer(options, observer),
     )
 }
 
@@ -169,7 +170,7 @@ impl<'a> Execution<'a> {
         let (common, arguments) = (self.common, self.result_arguments());
         let mut result = StudyResult { command: shell::reproduction_command(&arguments), ..result };
         if let Some(commands) = next_step::commands_of_rows(&result, &common.inputs, request) {
-            result.named.insert(reports::internal::ROW_COMMANDS_KEY.to_owned(), commands.into());
+            result.named.insert(reports::formats::html::ROW_COMMANDS_KEY.to_owned(), commands.into());
         }
         result.edit_answer(|Answer { screen, .. }| {
             let steps = std::mem::take(&mut screen.next_steps);

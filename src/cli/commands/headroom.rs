@@ -5,7 +5,7 @@ use super::model_loader::ModelLoader;
 use super::run::format_run_command;
 use crate::cli::arguments;
 use crate::cli::exit::{Completion, Failure};
-use ekssim::studies::{FitCheck, Headroom};
+use crate::studies::{FitCheck, Headroom};
 
 /// Prints the limits of the user's cluster.
 ///

@@ -3,8 +3,8 @@
 use crate::cli::arguments::{Import, env_lookup};
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::terminal;
-use scenarios::internal::{import_experiment, is_experiment_file};
-use scenarios::{Extras, Imported};
+use scenarios::fis::is_experiment_file;
+use scenarios::{Extras, Imported, import_experiment};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
 use std::path::Path;

@@ -6,15 +6,15 @@ mod environments;
 use crate::cli::arguments::Init;
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::{shell, terminal};
-use scenarios::internal::{
-    ASSUMED_CPU_PER_REQUEST, ASSUMED_SERVICE_TIME, canonical_rate, check_latency_target, kubernetes_cpu,
-    kubernetes_memory, load_design, pods_fitting_on_node, show_cpu, show_memory,
-};
-use scenarios::{InputError, InputErrors, catalogue};
+use scenarios::growth::{ASSUMED_CPU_PER_REQUEST, ASSUMED_SERVICE_TIME};
+use scenarios::quantity::{show_cpu, show_memory};
+use scenarios::scenario::workload::pods_fitting_on_node;
+use scenarios::typed_quantity::{canonical_rate, check_latency_target, kubernetes_cpu, kubernetes_memory};
+use scenarios::{InputError, InputErrors, catalogue, load_design};
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::{counted, parse_duration, show_duration};
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_kernel::duration_text::parse_compact_duration;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Validates metric names from the command line against the metrics that a model produces.
 
 use crate::cli::exit::Failure;
-use scenarios::internal::metric_hint;
+use scenarios::hints::metric_hint;
 use sim_eks::{Model, Plan, Run};
 use sim_kernel::SimDuration;
 use sim_study::{Metric, ReplicableModel};

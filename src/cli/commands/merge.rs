@@ -3,9 +3,10 @@
 use crate::cli::arguments::{Arguments, Merge, MergedShards, with_environment_option};
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::{dispatch, shell};
+use crate::runs::Header;
+use crate::{PROGRAM, Store};
 use clap::Parser;
-use ekssim::{Header, PROGRAM, Store};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::fs;
 use std::path::PathBuf;
 

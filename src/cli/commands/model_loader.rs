@@ -2,7 +2,7 @@
 
 use crate::cli::arguments::{Inputs, ScenarioArgs, env_lookup};
 use crate::cli::exit::Failure;
-use ekssim::studies::{FitCheck, Source};
+use crate::studies::{FitCheck, Source};
 use scenarios::price_file::{self, CustomPrices};
 use scenarios::{Extras, Imported, TraceRequest};
 use sim_eks::Model;

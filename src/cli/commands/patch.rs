@@ -9,7 +9,7 @@ use super::next_step::Next;
 use crate::cli::arguments::{CommonArgs, Format, InputFiles, Inputs, OutputOptions, ScenarioArgs, env_lookup};
 use crate::cli::exit::Failure;
 use crate::cli::terminal;
-use ekssim::studies::{Recommendation, WeaknessPatch};
+use crate::studies::{Recommendation, WeaknessPatch};
 use instructions::Instructions;
 use reports::Fix;
 use scenarios::patch::{COPY, Manifests, Patches, SIGNATURE};
@@ -198,7 +198,7 @@ impl<'a> PatchWriter<'a> {
         verify: &dyn Fn(&Inputs) -> String,
     ) -> Result<Patch, Failure> {
         let (source, scenario) =
-            (loader.source(), ekssim::studies::Source::scenario_behind(&self.scenario_args.scenario));
+            (loader.source(), crate::studies::Source::scenario_behind(&self.scenario_args.scenario));
         let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
         let has_copy = folder == self.folder;
         let generate = if has_copy { Patches::new } else { Patches::without_copy };
@@ -254,7 +254,7 @@ impl<'a> PatchWriter<'a> {
         filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
         let InputFiles { namespace, mut terraform_variables, .. } = inputs.input_files;
         let chosen = imported.map_or(&[][..], Imported::variable_files).iter().cloned();
-        terraform_variables.0.splice(..0, chosen.map(scenarios::internal::TerraformAssignment::File));
+        terraform_variables.0.splice(..0, chosen.map(scenarios::TerraformAssignment::File));
         inputs.input_files = InputFiles { filenames, namespace, terraform_variables, ..InputFiles::default() };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();

@@ -8,8 +8,7 @@ use reports::{PathsAt, Style, paths_json, paths_table};
 use scenarios::problem::did_you_mean;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_eks::{Model, Path, Plan, Run};
-use sim_kernel::SimTime;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimTime};
 use sim_study::ReplicableModel;
 use std::sync::Arc;
 

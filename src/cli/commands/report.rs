@@ -43,7 +43,8 @@ pub fn report(arguments: &Report) -> Result<Completion, Failure> {
     let log = output::read_run_log(record_dir);
     let log = log.map(|log| move || log.clone());
     let log = log.as_ref().map(|log| log as &dyn Fn() -> String);
-    let files = output::write_report(&report, Some(&text), &out, WriteOptions { log, stop: Some(&signals.stop) });
+    let options = WriteOptions { log, stop: Some(&signals.stop), skips_page: arguments.printing.no_page };
+    let files = output::write_report(&report, Some(&text), &out, options);
     let files = files.map_err(|failure| signals.interruption().unwrap_or(failure))?;
     output::print_report(&report, arguments.printing, Some((&out, &files)))
 }

@@ -10,8 +10,8 @@ use crate::cli::exit::{Completion, Failure};
 use crate::cli::run_log::{RunLog, Stopwatch};
 use crate::cli::signals::Signals;
 use crate::cli::{output, shell, terminal};
-use ekssim::studies::{AssumptionCheck, Depth, Phase};
-use ekssim::{PlannedRuns, Previews, study_model_observed};
+use crate::runs::{PlannedRuns, Previews, study_model_observed};
+use crate::studies::{AssumptionCheck, Depth, Phase};
 use reports::{Report, WriteOptions};
 use sim_eks::Model;
 use sim_eks::plan::Modes;
@@ -36,8 +36,8 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let loader = ModelLoader::new(&scenario_args)?;
     let signals = Signals::install_handlers()?;
     let mut model = loader.load(&[])?;
-    let options = ekssim::RunOptions { stop: &signals.stop, ..common.run_options() };
-    ekssim::what_if::size_variants(loader.source(), &arguments.scenario, &mut model, &options)
+    let options = crate::RunOptions { stop: &signals.stop, ..common.run_options() };
+    crate::what_if::size_variants(loader.source(), &arguments.scenario, &mut model, &options)
         .map_err(|error| signals.interruption().unwrap_or_else(|| error.into()))?;
     let fit = loader.fit_check_for(&model)?;
     model.modes = debug_modes(&arguments.debug);
@@ -57,7 +57,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let modified_before = output::record_modified_time(&out);
 
     let simulation = Stopwatch::start();
-    let threads = execution.run_options.threads_for(&Arc::new(model.plan.clone()));
+    let threads = execution.run_options.thread_count_for(&model);
     let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
     let (display, text) = (&execution.progress, |report: &Report| output::format_preview(&report.view()));
     let preview = |report: &Report, next_phase| {
@@ -112,7 +112,11 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
         warn_of_other_run(&out);
     }
     signals.disable_forced_exit();
-    let write_options = WriteOptions { log: Some(&|| log().to_string()), stop: Some(&signals.stop) };
+    let write_options = WriteOptions {
+        log: Some(&|| log().to_string()),
+        stop: Some(&signals.stop),
+        skips_page: common.printing.no_page,
+    };
     let files = output::write_report(&report, None, &out, write_options)
         .map_err(|failure| signals.interruption().unwrap_or(failure))?;
     execution.progress.clear();
@@ -172,7 +176,7 @@ fn default_out_dir(model: &Model, arguments: &Run, has_default_runs: bool) -> Pa
         || inputs.no_jitter;
     let hash =
         if is_customized || !has_default_runs { format!("-{}", &model.hash().to_string()[..6]) } else { String::new() };
-    let is_incident = ekssim::studies::Source::scenario_behind(&arguments.scenario) != arguments.scenario;
+    let is_incident = crate::studies::Source::scenario_behind(&arguments.scenario) != arguments.scenario;
     let name = if is_incident { arguments.scenario.replace([':', ' '], "-") } else { model.scenario.clone() };
     PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", name.replace('/', "-"), common.seed))
 }

@@ -3,7 +3,8 @@
 use crate::cli::arguments::Scenarios;
 use crate::cli::exit::{Completion, Failure};
 use crate::cli::terminal;
-use ::scenarios::internal::{find_built_in, scenario_hint};
+use ::scenarios::find_built_in;
+use ::scenarios::hints::scenario_hint;
 
 /// The headings of the list, each with the names of its scenarios.
 const GROUPS: [(&str, &str); 10] = [
@@ -14,7 +15,7 @@ const GROUPS: [(&str, &str); 10] = [
     ),
     (
         "A zone fails",
-        "az-failure two-zones-lost grey-zone zone-return two-or-three-zones zone-loss-no-capacity zone-loss-at-peak \
+        "two-zones-lost grey-zone zone-return two-or-three-zones zone-loss-no-capacity zone-loss-at-peak \
          zonal-shift-drill stateful-zone-loss healers-in-the-dead-zone asg-rebalance",
     ),
     (
@@ -64,8 +65,7 @@ fn format_scenario_list() -> String {
     for (heading, names) in GROUPS {
         list += &format!("  \u{1b}[1m\u{1b}[32m-- {heading} --\u{1b}[0m\n");
         for scenario in names.split(' ').filter_map(find_built_in) {
-            let title = if scenario.name == "az-failure" { "Another name for zone-outage" } else { scenario.title };
-            list += &format!("\u{1b}[1m{:width$}\u{1b}[0m  {title}\n", scenario.name);
+            list += &format!("\u{1b}[1m{:width$}\u{1b}[0m  {}\n", scenario.name, scenario.title);
         }
     }
     list + "  `ekssim scenarios NAME` prints a scenario with its question.\n"

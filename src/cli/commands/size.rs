@@ -4,8 +4,8 @@ use super::execution::execute_scenario_study;
 use super::model_loader::ModelLoader;
 use crate::cli::arguments::Size;
 use crate::cli::exit::{Completion, Failure};
-use ekssim::studies::{Growth, SizingOptions};
-use ekssim::what_if::{Axis, combinations, sizing};
+use crate::studies::{Growth, SizingOptions};
+use crate::what_if::{Axis, combinations, sizing};
 
 /// The maximum value for `--nodes`.
 const NODES_MAX: u32 = 100_000;
@@ -30,7 +30,7 @@ pub fn size(arguments: &Size) -> Result<Completion, Failure> {
                 "--allow-launches: {scenario} has its own rule; leave one of them out"
             )));
         }
-        (None, true) => Some(ekssim::studies::Sizing::WITH_LAUNCHES),
+        (None, true) => Some(crate::studies::Sizing::WITH_LAUNCHES),
         (scenario, false) => scenario,
     };
     let (scenario, sizing) = sizing(loader.source(), scenario, &options)?;

@@ -2,7 +2,7 @@
 //! and `aws`. With `--prometheus`, the [`prometheus`] module saves the cluster's measured load instead.
 //!
 //! ```text
-//!   kubernetes, aws --calls--> cli_call --objects--> scenarios::internal::Redactor --> directory
+//!   kubernetes, aws --calls--> cli_call --objects--> scenarios::redact::Redactor --> directory
 //! ```
 
 mod api_metrics;

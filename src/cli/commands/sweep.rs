@@ -5,7 +5,6 @@ use super::known_metrics::KnownMetrics;
 use super::model_loader::ModelLoader;
 use crate::cli::arguments::Sweep;
 use crate::cli::exit::{Completion, Failure};
-use sim_eks::{Model, Plan};
 
 /// Runs a scenario with each combination of the given values.
 ///
@@ -14,17 +13,11 @@ use sim_eks::{Model, Plan};
 pub fn sweep(arguments: &Sweep) -> Result<Completion, Failure> {
     let scenario_args = arguments.common.with_scenario(&arguments.scenario);
     let loader = ModelLoader::new(&scenario_args)?;
-    let (sweep, objects) =
-        ekssim::what_if::sweep(loader.source(), &arguments.scenario, &arguments.paths, &arguments.measures)?;
-    let (last, last_objects) = sweep.combinations.last().zip(objects.last()).expect("every axis has a value");
+    let sweep = crate::what_if::sweep(loader.source(), &arguments.scenario, &arguments.paths, &arguments.measures)?;
+    let last = sweep.combinations.last().expect("every axis has a value");
     if !arguments.measures.is_empty() {
-        let known = KnownMetrics::discover(&Model::new(Plan::clone(&last.plan), last_objects.clone()))?;
+        let known = KnownMetrics::discover(&last.model)?;
         arguments.measures.iter().try_for_each(|name| known.find(name).map(drop))?;
     }
-    execute_scenario_study(
-        &arguments.common,
-        Some(&arguments.scenario),
-        &loader.load_fit_check(),
-        &sweep.with_objects(objects),
-    )
+    execute_scenario_study(&arguments.common, Some(&arguments.scenario), &loader.load_fit_check(), &sweep)
 }

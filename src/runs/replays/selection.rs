@@ -3,14 +3,14 @@
 //! the runs that remain, the median is that of the most common case.
 
 use crate::runs::trial::Trial;
-use reports::internal::{leading_outage, reported_metric};
+use reports::answer::leading_outage::leading_outage;
+use reports::diagnosis::verdict::limits::reported_metric;
 use reports::{Verdict, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
-use sim_study::internal::RunStatus;
-use sim_study::{Better, Estimate, Findings, Objective, Unit, VerdictStatus};
+use sim_kernel::CompactSort;
+use sim_study::{Better, Estimate, Findings, Objective, RunStatus, Unit, VerdictStatus};
 use std::sync::Arc;
 
 /// The metrics that rank the replications if the plan has no objective. The first metric that has values is used.

@@ -1,7 +1,6 @@
 //! Compares two sets of runs of the same model. The two sets differ only in the zone that the faults target.
 
-use sim_study::internal::RunStatus;
-use sim_study::{Estimate, Findings, Objective, Unit};
+use sim_study::{Estimate, Findings, Objective, RunStatus, Unit};
 
 /// The relative difference below which two zones count as equal on a metric. The difference is relative to the largest
 /// of three values: the two zones' means and the objective's threshold. Each of these is first converted to its

@@ -1,9 +1,8 @@
 //! Ends a task once too many of its runs have failed. A run fails if it misses a target with the faults in any zone.
 
-use reports::internal::judged_metric;
-use sim_kernel::internal::SortedSet;
-use sim_study::internal::RunStatus;
-use sim_study::{Findings, Objective};
+use reports::diagnosis::verdict::limits::judged_metric;
+use sim_kernel::SortedSet;
+use sim_study::{Findings, Objective, RunStatus};
 
 /// The number of runs that may miss the target of any of `objectives`.
 #[derive(Clone, Debug)]

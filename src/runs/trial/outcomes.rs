@@ -19,9 +19,9 @@ pub(crate) use roots::outages_by_root;
 pub(crate) use run::{ImpairedTime, RunOutcomes, ServiceOutcome};
 pub(crate) use summary::Outage;
 
-use reports::blast_radius::{BlastRadius, ServiceResult};
+use reports::diagnosis::blast_radius::{BlastRadius, ServiceResult};
 use sim_eks::record::LimitStatus;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::sync::Arc;
 
 /// The runs whose faults target the same zone, by replication.

@@ -7,12 +7,11 @@
 
 use super::zones::MIN_RUNS_PER_ZONE;
 use super::{MultipleTestCorrection, ZoneResults};
-use reports::internal::{decide, is_judged_by_placement, is_limit, judged_metric};
+use reports::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric};
 use sim_eks::Model;
 use sim_eks::record::{PUBLIC_DOWNTIME, SERVICE_DOWNTIME, SERVICES_OVER_LIMIT, is_about_requests};
-use sim_kernel::internal::CompactSort;
-use sim_study::internal::excess_metric;
-use sim_study::{Decision, Findings, InterimAnalysis, Objective, VerdictStatus, misses_by_far};
+use sim_kernel::CompactSort;
+use sim_study::{Decision, Findings, InterimAnalysis, Objective, VerdictStatus, excess_metric, misses_by_far};
 
 /// A zone whose failure costs this many times as much as another's has a different cause. The value is assumed.
 const OTHER_CAUSE_LOSS_RATIO: f64 = 4.0;

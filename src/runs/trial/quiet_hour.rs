@@ -2,8 +2,7 @@
 
 use super::{Task, Trial};
 use crate::RunOptions;
-use sim_study::internal::worst_verdict;
-use sim_study::{Findings, StudyError, VerdictStatus};
+use sim_study::{Findings, StudyError, VerdictStatus, worst_verdict};
 use std::sync::Arc;
 
 impl Task {
@@ -15,7 +14,7 @@ impl Task {
         threads: usize,
     ) -> Result<Option<Trial>, StudyError> {
         let Some(verdict) = at_peak.verdict.filter(|it| *it != VerdictStatus::Missed) else { return Ok(None) };
-        let Some(quiet) = scenarios::internal::in_quiet_hour(&self.plan) else { return Ok(None) };
+        let Some(quiet) = scenarios::quiet_hour::in_quiet_hour(&self.plan) else { return Ok(None) };
         let mut trial = Task { plan: Arc::new(quiet), ..self.clone() }.run_at_own_load(options, threads)?;
         keep_monthly_cost(&mut trial.findings, &at_peak.findings);
         Ok((worst_verdict(trial.verdict.into_iter().chain([verdict])) != Some(verdict)).then_some(trial))

@@ -10,7 +10,8 @@ use sim_study::{
     misses_by_far,
 };
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The highest peak CPU utilization of a node that is considered safe. If no run exceeds it, further runs are assumed
 /// not to saturate the CPU either. This value is an assumption for steady traffic.

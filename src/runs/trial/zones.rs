@@ -32,8 +32,8 @@ use super::sampler::{RunContext, ZoneSampler};
 use super::{MultipleTestCorrection, Outcomes, Trial, ZoneResults};
 use crate::StoppingRule;
 use crate::runs::run_source::RunSource;
-use reports::blast_radius::{BlastRadius, ZoneRuns};
-use reports::internal::{is_clearly_worse, service_results};
+use reports::answer::alternatives::is_clearly_worse;
+use reports::diagnosis::blast_radius::{BlastRadius, LimitResults, ZoneRuns};
 use sim_eks::measures::requests::Requester;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, PUBLIC_DOWNTIME};
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, StudyError, VerdictStatus};
@@ -390,7 +390,7 @@ impl<'a> ZoneSamplers<'a> {
         let blast_radius = BlastRadius::of(&zones[0].model, &runs);
         let results = match &blast_radius.limits {
             Some(limits) => limits.services.clone(),
-            None => service_results(&zones[0].model, &runs),
+            None => LimitResults::of(&zones[0].model, &runs).services,
         };
         Trial::from_zone_results(zones, by_placement, Outcomes::new(by_zone, results), blast_radius)
     }

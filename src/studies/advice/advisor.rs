@@ -1,25 +1,24 @@
 //! The library entry point of `ekssim advise`. It evaluates the unchanged cluster, searches for changes, and confirms
 //! the chosen changes on runs with a different seed.
 
-use crate::runs::Runner;
 use crate::runs::trial::Task;
+use crate::runs::{PlannedRuns, Runner};
 use crate::studies::shared::fixes::acceptance::TestedFix;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::modified_cluster::ModifiedCluster;
 use crate::studies::shared::fixes::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
 use crate::studies::shared::fixes::recommendation::recommendations;
-use crate::studies::shared::fixes::search::loader_at_load_of;
-use crate::studies::shared::fixes::search::{Alternative, ModelLoader, Search};
+use crate::studies::shared::fixes::search::{Alternative, ModelLoader, Search, loader_at_load_of};
 use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch};
+use crate::studies::shared::observer::Observer;
 use crate::studies::{StudyDefinition, StudyResult};
-use crate::{PlannedRuns, RunOptions, StoppingRule};
+use crate::{RunOptions, StoppingRule};
 use reports::diagnosis::Diagnosis;
 use reports::{Question, VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
-use sim_study::internal::worst_verdict;
-use sim_study::{Estimate, StudyError};
+use sim_kernel::CompactSort;
+use sim_study::{Estimate, StudyError, worst_verdict};
 use std::sync::Arc;
 
 /// The offset of the seed of the confirming runs. It is large to avoid the small seeds that users typically choose.
@@ -66,17 +65,18 @@ impl<'a> Advisor<'a> {
     /// Creates an advisor for `model`. `resolve` loads the same model with additional `--set` arguments, as
     /// [`crate::studies::shared::Source::model_variation`] does. `resolve` must return `None` if the arguments are invalid.
     pub fn new(model: Model, resolve: &'a dyn Fn(&[String]) -> Option<Model>) -> Self {
-        Advisor { model: Arc::new(reports::internal::base_scenario(model)), load_variation: resolve }
+        Advisor { model: Arc::new(reports::diagnosis::scope::base_scenario(model)), load_variation: resolve }
     }
 
     /// Searches for changes, confirms them, and returns the advice.
     ///
     /// # Errors
-    /// Fails in the same cases as [`crate::study`].
+    /// Fails in the same cases as [`crate::study_model`].
     pub fn advise(&self, options: &RunOptions<'_>) -> Result<Advice, StudyError> {
         let runner = Runner::new(options)?;
         let before = Assessment::evaluate(&self.model, options.seed, &runner)?;
-        let quiet = Spec::of(&before.model).quiet_hour().and_then(|_| scenarios::internal::in_quiet_hour(&self.model));
+        let quiet =
+            Spec::of(&before.model).quiet_hour().and_then(|_| scenarios::quiet_hour::in_quiet_hour(&self.model));
         let judged = quiet.map_or_else(|| Arc::clone(&self.model), Arc::new);
         let load = loader_at_load_of(&judged, self.load_variation);
         let mut search = Search::new(&judged, &load, &runner, u32::MAX);
@@ -200,7 +200,7 @@ fn evaluate_changes(
         after.diagnoses.extend(Diagnosis::find(&before.diagnoses, &judgement.objective.measure).cloned());
     }
     after.verdict = worst_verdict(
-        reports::internal::judge_deciding(&model.objectives, &after.findings).iter().map(|it| it.outcome),
+        reports::diagnosis::verdict::judge_deciding(&model.objectives, &after.findings).iter().map(|it| it.outcome),
     );
     Ok(Assessment { carried_over_objectives: carried_over, ..after })
 }
@@ -212,7 +212,7 @@ impl StudyDefinition for Advisor<'_> {
         PlannedRuns::of_independent_tasks(vec![Task::new(&self.model, options)])
     }
 
-    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, options: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         Ok(self.advise(options)?.answer())
     }
 }

@@ -15,11 +15,11 @@ use crate::studies::shared::fixes::search::ModelLoader;
 use crate::{Report, RunOptions};
 use harm::{Gauge, Reading};
 use reports::diagnosis::RankedCause;
-use reports::internal::experiment::{CauseTrial, Effect, Suspect};
-use sim_eks::internal::retried_attempts;
+use reports::diagnosis::experiment::{CauseTrial, Effect, Suspect};
 use sim_eks::record::DetailedRecord;
+use sim_eks::run::retried_attempts;
 use sim_eks::{Model, ModelRun};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Objective, Outcome, RunCache, StudyError, recorded};
 use std::sync::Arc;
 use suspects::{Removal, Triggers};
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn run_can_be_cut_short_before_or_during_its_fault() {
-        let model = Arc::new(Simulation::new("az-failure").load().unwrap());
+        let model = Arc::new(Simulation::new("zone-outage").load().unwrap());
         for work in [0, 10_000] {
             let run = run_within_limit(&model, 0, &RunOptions::default(), |run| run.work() > work).unwrap();
             let LimitedRun::CutShort(run) = run else { panic!("the run has more than {work} events") };

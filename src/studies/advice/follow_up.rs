@@ -13,18 +13,16 @@ use crate::studies::shared::fixes::acceptance::TestedFix;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::paired::{Comparison, Effect};
 use crate::studies::shared::fixes::recommendation::recommendations;
-use crate::studies::shared::fixes::search::loader_at_load_of;
-use crate::studies::shared::fixes::search::{FullRunResults, Retest, Search};
+use crate::studies::shared::fixes::search::{FullRunResults, Retest, Search, loader_at_load_of};
 use crate::studies::shared::fixes::{Assessment, Recommendation, format_cost};
 use crate::studies::shared::remedies::Remedy;
-use crate::{Report, RunOptions, RunResults, StoppingRule};
-use reports::internal::answer::{ShortAnswer, format_names};
-use reports::internal::judge_deciding;
-use reports::{Figure, Fix, Question, TrialSummary, VerdictStatus};
+use crate::{Report, RunOptions, StoppingRule};
+use reports::diagnosis::verdict::judge_deciding;
+use reports::results::short_answer::{ShortAnswer, format_names};
+use reports::{Figure, Fix, Question, RunResults, TrialSummary, VerdictStatus};
 use sim_eks::Model;
 use sim_eks::record::{SERVICES_DOWN, SERVICES_OVER_LIMIT};
-use sim_study::internal::RunStatus;
-use sim_study::{Estimate, Objective, StudyError};
+use sim_study::{Estimate, Objective, RunStatus, StudyError};
 use std::sync::Arc;
 
 /// The budget for repeating the faults in the other zones, in simulated events. The search for a fix has a separate
@@ -45,7 +43,7 @@ const STATED_DRAWBACKS_MAX: usize = 2;
 /// are always ordered by paired runs, which changes [`Report::diagnoses`].
 ///
 /// # Errors
-/// Fails in the same cases as [`crate::study`].
+/// Fails in the same cases as [`crate::study_model`].
 pub fn follow_up_report(
     report: &mut Report,
     resolve: &dyn Fn(&Remedy) -> Option<Model>,
@@ -121,7 +119,7 @@ fn first_run_event_count(
 /// objective.
 fn worst_replication_to_rerun(results: &RunResults, objective: &Objective) -> Option<u32> {
     let RunResults { findings, records, follow_up, .. } = results;
-    let metric = reports::internal::judged_metric(&objective.measure, findings);
+    let metric = reports::diagnosis::verdict::limits::judged_metric(&objective.measure, findings);
     let column = findings.total.iter().position(|estimate| estimate.name == metric)?;
     let with_status = |status| -> Vec<(u32, f64)> {
         let runs = findings.runs.iter().filter(|run| RunStatus::of_run(objective, run, column) == Some(status));
@@ -228,7 +226,7 @@ fn find_fix(
     }
     let mut caveats = Vec::new();
     if !(is_confirmed || prevents_outage) {
-        caveats.push(reports::internal::UNPROVEN_FIX.to_owned());
+        caveats.push(reports::answer::run::remedies::UNPROVEN_FIX.to_owned());
     }
     let untested = Vec::from_iter(comparison.untested_limits(over_limit));
     if !untested.is_empty() {

@@ -1,31 +1,33 @@
 //! Formats the advice: the overall effect, each change with its cost and drawback, and the remaining problems.
 
 use super::Advice;
-use crate::studies::shared::fixes::format_cost;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::paired::Effect;
 use crate::studies::shared::fixes::patch::step_to_choose;
-use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch};
+use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch, format_cost};
 use crate::studies::shared::remedies::{format_names, quorums_in_too_few_zones};
 use crate::studies::shared::root_cause::RootCause;
 use crate::{PROGRAM, Report};
+use reports::answer::study::format_cell;
+use reports::answer::{Answer, Entry};
+use reports::diagnosis::judge::{Evidence, Judged, judge};
+use reports::diagnosis::verdict::judge_deciding;
 use reports::diagnosis::{Cause, Diagnosis, Subject};
-use reports::internal::answer::{
-    Answer, Entry, Label, NextStep, Place, Table, TableRow, format_cell, format_chance, format_grouped_names,
-};
-use reports::internal::judge_deciding;
-use reports::internal::{
-    Evidence, Judged, chance_of_outage, difference_of, format_verdict_value, judge, name_and_target,
-};
+use reports::results::numbers::format_chance;
+use reports::results::short_answer::{NextStep, Place, Table, TableRow, format_grouped_names};
+use reports::results::study_result::label::Label;
+
+use reports::answer::alternatives::name_and_target;
+use reports::diagnosis::blast_radius::ServiceResult;
 use reports::{Cell, Column, Difference, Judgement, Row, RunWarning, StudyResult, VerdictStatus, set_flags};
-use scenarios::internal::{ReplicaSafety, keeps_data};
+use scenarios::replica_safety::{ReplicaSafety, keeps_data};
 use serde_json::{Value, json};
 use sim_eks::Model;
-use sim_eks::internal::workloads_with_full_name;
+use sim_eks::plan::workloads_with_full_name;
 use sim_eks::quantity::counted;
 use sim_eks::record::LimitStatus;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The maximum number of `--set` arguments that the summary lists.
 const MAX_LISTED_SETS: usize = 12;
@@ -36,7 +38,7 @@ const UNKNOWN_CAUSE: &str = "cause unknown";
 pub(super) fn build_result(advice: &Advice) -> StudyResult {
     let before = report_for(&advice.before);
     let mut result = StudyResult { study: "advise".to_owned(), ..before.choices(&[]) };
-    reports::internal::UNCHANGED.clone_into(&mut result.rows[0].name);
+    reports::answer::alternatives::UNCHANGED.clone_into(&mut result.rows[0].name);
     result.rows.extend(advice.after.as_ref().map(|after| changed_cluster_row(advice, after, &result.rows[0])));
     result.pictures = reports::frontiers(&advice.before.model.objectives, &result.rows);
     result.notes = notes(advice);
@@ -70,7 +72,7 @@ fn answer(advice: &Advice, judged: &Judged, result: &StudyResult) -> Answer {
     if advice.after.as_ref().is_some_and(|it| it.blast_radius.users.iter().any(|it| it.doubt.is_some()))
         && let Some(doubt) = answer.screen.conclusion.first_mut().filter(|it| it.starts_with("Service "))
     {
-        *doubt = format!("Even with the changes below, {}", reports::internal::answer::uncapitalized(doubt));
+        *doubt = format!("Even with the changes below, {}", reports::results::sentence_format::uncapitalized(doubt));
     }
     answer.screen.add_table(objectives_table(advice, result));
     let (needed, others): (Vec<_>, Vec<_>) = advice.changes.iter().partition(|change| change.serves_objectives);
@@ -112,7 +114,7 @@ fn objectives_table(advice: &Advice, result: &StudyResult) -> Table {
     let row = |column: usize| {
         let cells: Vec<&Cell> = result.rows.iter().map(|row| &row.cells[column]).collect();
         let objective = advice.before.model.objectives.get(column).filter(|it| it.decides())?;
-        let (name, [_, target]) = (reports::internal::short_heading(objective), name_and_target(objective));
+        let (name, [_, target]) = (reports::answer::alternatives::short_heading(objective), name_and_target(objective));
         let has = |verdict| cells.iter().any(|cell| cell.outcome == Some(verdict));
         let is_open = cells.last()?.outcome != Some(VerdictStatus::Met);
         (is_open || has(VerdictStatus::Missed)).then_some(())?;
@@ -206,7 +208,7 @@ fn describe_effects(
     let mut clauses = Vec::new();
     for (index, (old, new)) in judgements(&advice.before).iter().zip(&judgements(after)).enumerate() {
         let has_effect = advice.effects[index] == Some(effect) && goals[index].is_affected_by(&sets);
-        let (old_value, new_value) = (format_verdict_value(old), format_verdict_value(new));
+        let (old_value, new_value) = (old.value_and_interval().0, new.value_and_interval().0);
         if has_effect && is_relevant(old.outcome, new.outcome) && old_value != new_value {
             clauses.push(format!("{} {new_value} instead of {old_value}", metric_heading(new)));
         }
@@ -258,7 +260,7 @@ fn describe_remaining_misses(advice: &Advice) -> Vec<Entry> {
     let mut explained = Vec::new();
     let sentence = |judgement: Judgement| {
         let [name, target] = name_and_target(&judgement.objective);
-        let mut text = format!("{name}: {}, target {target}", format_verdict_value(&judgement));
+        let mut text = format!("{name}: {}, target {target}", judgement.value_and_interval().0);
         let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
         if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
             text += &format!(", because {}", main.text());
@@ -325,7 +327,7 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Entry> {
             result.outcomes.result_of(name).is_some_and(|it| it.status == LimitStatus::Within && it.limit_s.is_some())
         };
         let over = result.outcomes.over_limit().filter(|service| names.contains(&service.name));
-        let within = match over.map(chance_of_outage).reduce(f64::max) {
+        let within = match over.map(ServiceResult::chance).reduce(f64::max) {
             Some(chance) if chance < 1.0 => format!(", over the limit in {} of pod placements", format_chance(chance)),
             Some(_) => ", over the limit".to_owned(),
             None => if names.iter().all(is_within) { ", within the limit" } else { "" }.to_owned(),
@@ -350,7 +352,7 @@ fn changed_cluster_row(advice: &Advice, after: &Assessment, before: &Row) -> Row
     let mut row = report_for(after).choices(&[]).rows.swap_remove(0);
     for ((cell, estimate), effect) in row.cells.iter_mut().zip(&advice.differences).zip(&advice.effects) {
         let Some(estimate) = estimate else { continue };
-        cell.difference = difference_of(estimate);
+        cell.difference = Difference::of(estimate);
         // If all pairs of runs differ in the same direction, show the difference despite its wide confidence interval.
         if let Some(difference) = cell.difference.as_mut().filter(|it| effect.is_some() && !it.is_significant) {
             let sign = if difference.value < 0.0 { "−" } else { "+" };

@@ -10,16 +10,18 @@ use crate::studies::shared::fixes::derivation::merged;
 use crate::studies::shared::fixes::obstacle::{Obstacle, obstacle};
 use crate::studies::shared::fixes::patch::{question_as_remedy, questions};
 use crate::studies::shared::fixes::recommendation::{format_cost, recommendation};
-use reports::internal::answer::{
-    Action, Answer, DEPENDS_ON_REPLICAS, Entry, Label, Place, Problem, Topic, capitalized, capitalized_unless_a_name,
-    format_chance, format_grouped_names,
-};
-use reports::internal::audit::{self as data, FixEffect, Harm};
-use reports::internal::causes::Role;
+use reports::answer::judged::DEPENDS_ON_REPLICAS;
+use reports::answer::{Answer, Entry};
+use reports::diagnosis::cause::Role;
+use reports::results::audit::{self as data, FixEffect, Harm};
+use reports::results::numbers::format_chance;
+use reports::results::sentence_format::{capitalized, capitalized_unless_a_name};
+use reports::results::short_answer::{Action, Place, Problem, Topic, format_grouped_names};
+use reports::results::study_result::label::Label;
 use reports::{Cell, VerdictStatus, show_value};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 use sim_study::Unit;
 
 /// The chance from which harm is stated without it.

@@ -1,6 +1,6 @@
 //! Tells who notices the outage of a service: users, or only the team.
 
-use scenarios::internal::is_user_facing;
+use scenarios::audience::is_user_facing;
 use sim_eks::Model;
 use sim_eks::spec::ServiceGraph;
 

@@ -18,8 +18,7 @@ use super::harm::Outcome;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Focus, Simulator, Survey};
 use super::weaknesses::{self, Weakness, expected_harm_s};
-use super::well_built_service;
-use super::{defects, margins};
+use super::{defects, margins, well_built_service};
 use crate::studies::shared::cluster_incidents::{Event, Kind, Scope, ZONE_OUTAGE};
 use crate::studies::shared::fixes::derivation::{DerivedFix, merged};
 use crate::studies::shared::fixes::modified_cluster::set_arguments_of;
@@ -31,9 +30,9 @@ use crate::studies::shared::observer::Phase;
 use crate::studies::shared::reach::Reach;
 use crate::studies::shared::remedies::{Proposal, quorums_in_too_few_zones};
 use crate::studies::shared::root_cause::WeaknessId;
-use reports::internal::audit::Harm;
-use reports::internal::causes::{Area, Role};
-use sim_kernel::internal::SortedMap;
+use reports::diagnosis::cause::{Area, Role};
+use reports::results::audit::Harm;
+use sim_kernel::SortedMap;
 use sim_study::StudyError;
 
 /// The placements in which an incident runs if it showed a weakness that is fixed, and if it only disrupted pods. Any

@@ -8,15 +8,13 @@ use crate::studies::shared::cluster_incidents::Event;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::limits::{ThinMargin, usage_today};
 use crate::studies::shared::root_cause::RootCause;
+use reports::diagnosis::cause::{Role, Trait};
+use reports::diagnosis::judge::{Evidence, Miss};
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
-use reports::internal::causes::{Role, Trait};
-use reports::internal::{Evidence, Miss};
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Defect, DefectKind, Severity};
+use reports::results::audit::Harm;
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, Severity};
 use sim_eks::spec::Spec;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SimDuration, SortedSet};
 
 /// The causes that explain why pods are not Ready, and that have findings of their own.
 const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause::StartupMargin, Cause::LivenessProbe];

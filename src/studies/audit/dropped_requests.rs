@@ -10,15 +10,14 @@ use crate::runs::trial::RunOutcomes;
 use crate::studies::shared::cluster_incidents::{Scope, rollout_of, running_workloads};
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::root_cause::{RootCause, WeaknessId};
+use reports::diagnosis::cause::Role;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use reports::internal::audit::Harm;
-use reports::internal::causes::Role;
+use reports::results::audit::Harm;
 use sim_eks::Model;
 use sim_eks::objects::UpdateStrategy;
 use sim_eks::record::{DetailedRecord, SYNTHETIC_LOSS};
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SimDuration, SortedMap, SortedSet};
 
 /// The largest loss that is not reported, in seconds of a service's traffic. The value is an assumption.
 const IGNORED_LOSS: SimDuration = SimDuration::from_secs(1);

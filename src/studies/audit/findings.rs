@@ -12,11 +12,11 @@ use crate::studies::shared::cluster_incidents::{Event, Incident, Kind, Scope, no
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::usual_cause;
 use crate::studies::shared::root_cause::{WeaknessId, service_object};
+use reports::diagnosis::cause::Role;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
-use reports::internal::causes::Role;
-use sim_kernel::internal::{SortedMap, SortedSet};
-use sim_study::internal::{FAILING_FRACTION_MAX, is_frequent, misses_limit};
+use reports::results::audit::Harm;
+use sim_kernel::{SortedMap, SortedSet};
+use sim_study::{FAILING_FRACTION_MAX, is_frequent, misses_limit};
 
 /// The identity of a finding: the case index, the affected service, the kind of harm, the root-cause service, and the
 /// kind of cause if that is a shared root.

@@ -8,8 +8,8 @@ use crate::studies::shared::cluster_incidents::Scope;
 use crate::studies::shared::fixes::objections::SMALLER_HARM_FRACTION;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::answer::format_chance;
-use reports::internal::audit::FixEffect;
+use reports::results::audit::FixEffect;
+use reports::results::numbers::format_chance;
 use reports::show_value;
 use sim_study::Unit;
 

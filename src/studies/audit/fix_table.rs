@@ -5,7 +5,7 @@ use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording;
 use crate::studies::shared::fixes::WeaknessPatch;
-use reports::internal::audit as data;
+use reports::results::audit as data;
 use reports::{Cell, Column, Detail, Row};
 
 pub(super) fn patches(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<WeaknessPatch> {

@@ -19,8 +19,8 @@ use crate::studies::shared::fixes::search::ModelLoader;
 use crate::studies::shared::remedies::{Proposal, proposals_for_margins};
 use reports::Question;
 use reports::diagnosis::Cause;
-use reports::internal::audit::{FixEffect, Harm};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use reports::results::audit::{FixEffect, Harm};
+use sim_kernel::{CompactSort, SortedMap};
 use sim_study::StudyError;
 
 #[derive(Default)]

@@ -7,7 +7,7 @@ use super::schedule::{FIRST_PLACEMENTS, PlannedRun};
 use super::survey::{Simulator, Survey};
 use crate::studies::shared::cluster_incidents::{Scope, node_failure_of};
 use sim_eks::plan::ZoneId;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The total number of placements after each round.
 const ROUNDS: [u32; 6] = [FIRST_PLACEMENTS, 6, 18, 36, 72, 144];

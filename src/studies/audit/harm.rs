@@ -5,12 +5,11 @@ use crate::runs::trial::{RunOutcomes, ServiceOutcome};
 use crate::studies::shared::cluster_incidents::FAILED_REQUESTS;
 use crate::studies::shared::impact::{Impact, has_objective, is_positive, operation_impacts};
 use crate::studies::shared::root_cause::WeaknessId;
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES, LimitDoubt};
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SimDuration, SortedSet};
 
 const SUCCESS_RATE: &str = "traffic.availability";
 

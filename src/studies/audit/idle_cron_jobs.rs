@@ -1,10 +1,10 @@
 //! Finds the CronJobs that can never run, among those that are not due while the incidents last.
 
+use reports::diagnosis::autoscaler_tags::missing_tags;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
-use reports::internal::missing_tags;
-use sim_eks::internal::rejected_by_tag_templates;
-use sim_kernel::internal::SortedSet;
+use reports::results::audit::Harm;
+use sim_eks::preflight::rejected_by_tag_templates;
+use sim_kernel::SortedSet;
 
 use super::findings::Finding;
 use super::schedule::PlannedRun;

@@ -4,10 +4,11 @@ use super::findings::Finding;
 use super::survey::Survey;
 use super::wording;
 use crate::studies::shared::cluster_incidents::Event;
-use reports::internal::answer::{Place, Table, TableRow, capitalized};
+use reports::results::sentence_format::capitalized;
+use reports::results::short_answer::{Place, Table, TableRow};
 use reports::{VerdictStatus, show_value};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::Unit;
 
 pub(super) fn build(survey: &Survey) -> Table {

@@ -18,14 +18,16 @@ use super::weaknesses::Weakness;
 use crate::studies::shared::cluster_incidents::{Event, Scope};
 use crate::studies::shared::impact::{Impact, operation_impacts};
 use crate::studies::shared::root_cause::WeaknessId;
+use reports::answer::Entry;
 use reports::diagnosis::Cause;
-use reports::internal::answer::{Entry, Label, Place};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
+use reports::results::short_answer::Place;
+use reports::results::study_result::label::Label;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, SERVICE_RECOVERY};
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
-use sim_study::internal::is_frequent;
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
+use sim_study::is_frequent;
 
 /// The objectives of the built-in scenario `steady-state`, as a metric, its highest value and the harm beyond that.
 const AT_REST: &[(&str, f64, Harm)] = &[

@@ -5,8 +5,8 @@ use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::root_cause::RootCause;
 use reports::diagnosis::{Cause, Subject};
-use scenarios::internal::{declared_name, place_of_nat_gateways, place_of_workload, place_with_directory};
-use scenarios::{Request, place_of_pool_key};
+use scenarios::scenario::node_pools::declared_name;
+use scenarios::{Request, place_of_nat_gateways, place_of_pool_key, place_of_workload, place_with_directory};
 use sim_eks::spec::Spec;
 
 /// Returns the path and line of a cause. For a setting that the cluster's file leaves at its default, only the file is

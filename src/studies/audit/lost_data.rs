@@ -9,7 +9,7 @@ use crate::studies::shared::cluster_incidents::{Scope, rollout_of, running_workl
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::root_cause::RootCause;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use sim_eks::spec::Spec;
 
 pub(super) fn findings(survey: &Survey) -> Vec<Finding> {

@@ -12,7 +12,7 @@ use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::margins::{Crash, Margin, Resource, service_of};
 use crate::studies::shared::root_cause::{RootCause, WeaknessId};
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use sim_study::StudyError;
 
 /// The most margins that are rehearsed, the thinnest first. The others are reported without a downtime.

@@ -4,11 +4,11 @@ use super::answer::{is_public, much_longer_outage};
 use super::findings::Finding;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
-use reports::internal::answer::{Place, Table, TableRow};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
+use reports::results::short_answer::{Place, Table, TableRow};
 use reports::show_value;
 use sim_eks::quantity::counted;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 
 /// The most services in the answer. The page has all.

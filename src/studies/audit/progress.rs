@@ -1,7 +1,8 @@
 //! Counts the runs of an audit.
 
 use crate::studies::shared::observer::Phase;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// Counts all runs of an audit for [`crate::RunOptions::progress`]. Their total grows as the audit learns what to
 /// simulate.

@@ -4,9 +4,9 @@ use super::AuditReport;
 use super::weaknesses::Weakness;
 use crate::studies::shared::environments::{summarize_in_first, verdict_rank};
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::{self as data, AuditData};
+use reports::results::audit::{self as data, AuditData};
 use reports::{StudyResult, VerdictStatus};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 
 /// A root cause that an audit has found.
@@ -59,15 +59,14 @@ impl AuditReport {
         self.result.verdict.unwrap_or(VerdictStatus::Unknown)
     }
 
-    /// Audits one or more environments, and returns the worst, which names the verdicts of the others. Not part of the API.
+    /// Audits one or more environments, and returns the worst, which names the verdicts of the others.
     ///
     /// `audit` gets the index of a name, and whether to trust the pairing of cluster and workloads. It is trusted if one
     /// workload misses on every cluster.
     ///
     /// # Errors
     /// Returns the first error of `audit`.
-    #[doc(hidden)]
-    pub fn of_environments<'n, E>(
+    pub(crate) fn of_environments<'n, E>(
         names: &[&'n str],
         audit: &dyn Fn(usize, bool) -> Result<AuditReport, E>,
     ) -> Result<(&'n str, AuditReport), E> {
@@ -86,9 +85,8 @@ impl AuditReport {
         Ok(AuditReport::worst_of(reports))
     }
 
-    /// Returns the worst of some audits, which names the verdicts of the others. Not part of the API.
-    #[doc(hidden)]
-    pub fn worst_of(mut reports: Vec<(&str, AuditReport)>) -> (&str, AuditReport) {
+    /// Returns the worst of some audits, which names the verdicts of the others.
+    pub(crate) fn worst_of(mut reports: Vec<(&str, AuditReport)>) -> (&str, AuditReport) {
         reports.compact_sort_by_key(|(_, report)| {
             let deciding = || report.weaknesses.iter().filter(|it| it.decides);
             (

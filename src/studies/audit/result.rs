@@ -15,19 +15,22 @@ use crate::studies::shared::fixes::patch::{WeaknessPatch, step_to_choose};
 use crate::studies::shared::margins::{not_judged, thinnest_passing};
 use crate::studies::shared::source::without_notes;
 use crate::studies::shared::tested::tested_incidents;
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Place, Topic};
-use reports::internal::audit::{
+use reports::answer::{Answer, Entry};
+use reports::diagnosis::cause::Role;
+use reports::diagnosis::judge::{Evidence, Judged, judge};
+use reports::diagnosis::run_warnings::assumed_replicas_warning;
+use reports::diagnosis::scope::Gap;
+use reports::results::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
-use reports::internal::causes::Role;
-use reports::internal::{Evidence, Gap, Judged, assumed_replicas_warning, judge};
+use reports::results::short_answer::{NextStep, Place, Topic};
+use reports::results::study_result::label::Label;
 use reports::{Detail, StudyResult, VerdictStatus};
 use serde_json::json;
-use sim_eks::internal::NoteTopic;
 use sim_eks::quantity::counted;
 use sim_eks::record::LimitDoubt;
-use sim_eks::spec::Spec;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::spec::{NoteTopic, Spec};
+use sim_kernel::{SortedMap, SortedSet};
 use sim_study::StudyError;
 use std::sync::Arc;
 
@@ -100,7 +103,7 @@ pub(super) fn build(
         answer.add_price(sim_eks::spec::Spec::of(&survey.cluster.model), usd);
     }
     if survey.assumed_findings().next().is_some() {
-        answer.screen.decide_by(reports::internal::answer::STATE_REPLICAS);
+        answer.screen.decide_by(reports::answer::judged::STATE_REPLICAS);
     } else if !survey.impossible.is_empty() {
         answer.screen.decide_by("correct what keeps an incident from being simulated");
     }

@@ -35,10 +35,10 @@ use crate::studies::shared::cluster_incidents::{
     Event, Incident, InstancesInUse, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of,
     rollout_of, running_workloads,
 };
-use scenarios::internal::is_application;
-use sim_eks::internal::ServingPod;
+use scenarios::audience::is_application;
 use sim_eks::plan::ZoneId;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::run::ServingPod;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The number of placements in which every case is simulated.
 pub(super) const FIRST_PLACEMENTS: u32 = 3;

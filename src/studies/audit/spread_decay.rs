@@ -8,12 +8,12 @@ use crate::studies::shared::cluster_incidents::{Incident, rollout_of, running_wo
 use crate::studies::shared::impact::source_of;
 use crate::studies::shared::root_cause::RootCause;
 use reports::diagnosis::{Cause, Subject};
-use scenarios::internal::is_application;
+use scenarios::audience::is_application;
 use sim_eks::Model;
 use sim_eks::objects::{UpdateStrategy, ZONE_LABEL};
 use sim_eks::plan::WorkloadKind;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Returns whether a rollout can put all replicas of an application into one zone, if `other_zones` compete for them.
 ///

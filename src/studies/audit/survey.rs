@@ -26,15 +26,14 @@ use crate::studies::shared::observer::Phase;
 use crate::studies::shared::reach::{Reach, keep_requests_to};
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Subject;
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use scenarios::InputErrors;
 use sim_eks::objects::Defect;
 use sim_eks::plan::ZoneId;
-use sim_eks::record::DetailedRecord;
-use sim_eks::record::LimitDoubt;
+use sim_eks::record::{DetailedRecord, LimitDoubt};
 use sim_eks::spec::{GraphService, ServiceGraph};
 use sim_eks::{Model, ModelRun};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use sim_study::{RunCache, StudyError, recorded};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -155,7 +154,8 @@ impl Cluster {
         let graph = ServiceGraph::of(&model);
         let (mut cases, margins) = (Case::all(&incidents_of(&model, &graph)), Margin::all(&model));
         cases.extend(margins::incidents(&margins).map(|first| Case { first, second: None }));
-        let (audiences, fitting_groups) = (Audience::of_all(&model, &graph), sim_eks::fitting_groups(&model));
+        let (audiences, fitting_groups) =
+            (Audience::of_all(&model, &graph), sim_eks::preflight::fitting_groups(&model));
         cases.extend(spread_decay::incident(&model, &fitting_groups).map(|first| Case { first, second: None }));
         Ok(Cluster {
             changes,

@@ -4,9 +4,9 @@ use super::fixes::Fixes;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording;
-use reports::internal::audit as data;
+use reports::results::audit as data;
 use reports::{Cell, Column, Row, VerdictStatus};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::Unit;
 
 /// The most characters that the names in a shared row may take. Otherwise the row counts them.

@@ -4,8 +4,8 @@ use super::findings::Finding;
 use crate::studies::shared::cluster_incidents::Kind;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Cause;
-use reports::internal::causes::Trait;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use reports::diagnosis::cause::Trait;
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
 
 /// How many outages of a public service one outage is worth if that service only probably calls the one that is down.
@@ -50,7 +50,7 @@ impl Weakness {
     pub fn is_fixable_drop(&self) -> bool {
         self.stays_within_limits
             && self.accepted.is_none()
-            && self.main().impact.harm == reports::internal::audit::Harm::LostRequests
+            && self.main().impact.harm == reports::results::audit::Harm::LostRequests
             && self.main().impact.cause.id.kind.has(Trait::FixedByDraining)
     }
 

@@ -3,7 +3,7 @@
 use super::survey::load;
 use crate::studies::shared::Source;
 use crate::studies::shared::completeness::Completeness;
-use scenarios::internal::WELL_BUILT_SERVICE;
+use scenarios::WELL_BUILT_SERVICE;
 use sim_eks::Model;
 
 /// Returns the `--set` arguments that add the service. There are none if `model` has an application, or no place for one.
@@ -22,7 +22,7 @@ pub(super) fn settings(source: &Source<'_>, model: &Model) -> Vec<String> {
             group.desired > 0 || group.pool.is_some() || model.autoscaler.is_some() && group.max > 0
         };
         model.cluster.fargate_profile_of(&model.deployments[index]).is_some()
-            || sim_eks::fitting_groups(&model)[index].iter().any(has_nodes)
+            || sim_eks::preflight::fitting_groups(&model)[index].iter().any(has_nodes)
     };
     [set("replicas=3")].into_iter().chain(on_fargate).find(has_place).unwrap_or_default()
 }

@@ -10,14 +10,15 @@ use crate::studies::shared::fixes::obstacle::{obstacle, usual_fix};
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::margins::unjudged_resources;
 use reports::diagnosis::Cause;
-use reports::internal::answer::{format_chance, format_names};
-use reports::internal::audit::{FixEffect, Harm};
-use reports::internal::causes::Role;
+use reports::diagnosis::cause::Role;
+use reports::results::audit::{FixEffect, Harm};
+use reports::results::numbers::format_chance;
+use reports::results::short_answer::format_names;
 use reports::show_value;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::plan::PodStop;
 use sim_eks::quantity::show_duration;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use sim_study::Unit;
 
 pub(super) const MASKED: &str = "harmless with the other changes, but still there";
@@ -192,7 +193,7 @@ pub(super) fn main_gaps(Cluster { model, margins, .. }: &Cluster) -> Vec<String>
     let has_latency_target = model.objectives.iter().any(|it| it.measure.starts_with("traffic.latency."));
     let overload = overload.or(has_latency_target.then(|| "latency targets (ekssim run judges them)".to_owned()));
     let others = ["slow or partial failures", "invalid or bad releases"];
-    reports::internal::unevaluated_policies(&model.objects)
+    reports::diagnosis::scope::unevaluated_policies(&model.objects)
         .into_iter()
         .chain(overload)
         .chain(margins)

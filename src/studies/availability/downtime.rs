@@ -4,8 +4,7 @@ use super::{Incident, minutes_after_warm_up};
 use crate::runs::trial::{ServiceOutcome, Trial};
 use crate::studies::shared::year::has_only_stray_failures;
 use sim_eks::record::is_about_requests;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimDuration, SortedMap};
 use sim_study::years::Cause;
 use sim_study::{Better, Findings};
 

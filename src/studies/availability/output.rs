@@ -4,13 +4,16 @@
 use super::services::ServiceYear;
 use super::{Availability, Incident, REQUEST_AVAILABILITY};
 use crate::studies::shared::year::{YEAR_LEAVES_OUT, describe_stray_failures, do_guesses_matter, is_routine};
+use reports::answer::{Answer, Entry};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic};
-use reports::internal::{Judged, incident_name};
+use reports::diagnosis::judge::Judged;
+use reports::results::short_answer::{NextStep, Topic};
+use reports::results::study_result::label::Label;
+use reports::results::study_result::scorecard::incident_name;
 use reports::{Cell, Column, Detail, Row, StudyResult, show_value, significant};
 use serde_json::{Map, Value, json};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 use sim_study::years::{
     Cause, DowntimeDistribution, IntervalEstimate, MINUTES_OF_A_YEAR, chance_to_keep, chance_within, lost_in,

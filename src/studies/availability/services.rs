@@ -3,12 +3,12 @@
 use super::downtime::{Unavailability, causes};
 use super::{Availability, Incident};
 use crate::studies::shared::year::user_services;
-use reports::internal::Gap;
+use reports::diagnosis::scope::Gap;
 use sim_eks::Model;
 use sim_eks::record::LimitDoubt;
 use sim_eks::spec::{GraphService, ServiceGraph};
-use sim_kernel::internal::CompactSort;
-use sim_study::internal::is_frequent;
+use sim_kernel::CompactSort;
+use sim_study::is_frequent;
 use sim_study::years::{Cause, IntervalEstimate, chance_to_keep, minutes_within};
 
 /// The precision with which the chances of two services are compared. Below it, their mean downtime ranks them.

@@ -5,14 +5,16 @@ use super::report::format_time_lost;
 use super::targets::NORMAL_OPERATION;
 use super::turning_points;
 use crate::studies::shared::year::{YEAR_LEAVES_OUT, describe_stray_failures, do_guesses_matter};
-use reports::internal::answer::{
-    Answer, Entry, Label, NextStep, Place, Problem, TIME_LOST_NOTE, Table, TableRow, Topic, capitalized, format_names,
-};
-use reports::internal::benchmark::{FigureRow, Sample};
+use reports::answer::requests::TIME_LOST_NOTE;
+use reports::answer::{Answer, Entry};
+use reports::results::benchmark::{FigureRow, Sample};
+use reports::results::sentence_format::capitalized;
+use reports::results::short_answer::{NextStep, Place, Problem, Table, TableRow, Topic, format_names};
+use reports::results::study_result::label::Label;
 use reports::{StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// Of more architectures than this, the answer explains only the choice and the cheapest.
 const FEW_ARCHITECTURES: usize = 4;
@@ -23,7 +25,7 @@ const DESCRIBED_MISSES_MAX: usize = 2;
 pub(super) struct Wording<'a> {
     pub ranking: &'a Ranking,
     /// The verdict on the input of each architecture.
-    pub judged: &'a [reports::internal::Judged],
+    pub judged: &'a [reports::diagnosis::judge::Judged],
     pub names: &'a [String],
     /// Whose workloads ran.
     pub workloads: &'static str,
@@ -41,7 +43,7 @@ impl Wording<'_> {
         answer.extend(ranking.by_price.iter().filter_map(|at| self.describe_failure(*at)));
         if !ranking.choice.lucky.is_empty() {
             let names = format_names(&Vec::from_iter(ranking.choice.lucky.iter().map(|it| &self.names[*it])));
-            let reason = reports::internal::ACCIDENT;
+            let reason = reports::answer::accident::ACCIDENT;
             answer.add(
                 Label::Caveat
                     .entry(format!("{names} cannot be chosen, because services stay up only by accident: {reason}")),

@@ -3,17 +3,18 @@
 mod breaking_point;
 mod output;
 
-use crate::runs::Runner;
+use crate::RunOptions;
 use crate::runs::trial::Task;
+use crate::runs::{PlannedRuns, Runner};
 use crate::studies::shared::Source;
 use crate::studies::shared::limits::replay::{self, EqualRuns, GrowingLoad};
 use crate::studies::shared::limits::tiers::{self, TIERS, TierReach};
+use crate::studies::shared::observer::Observer;
 use crate::studies::{StudyDefinition, StudyResult};
-use crate::{PlannedRuns, RunOptions};
 use scenarios::InputErrors;
-use scenarios::internal::PlatformLimit;
+use scenarios::platform_limits::PlatformLimit;
 use sim_eks::Model;
-use sim_eks::internal::{ClusterSize, control_plane_parameters};
+use sim_eks::preflight::{ClusterSize, control_plane_parameters};
 use sim_eks::quantity::Tier;
 use sim_kernel::SimDuration;
 use sim_study::StudyError;
@@ -150,7 +151,7 @@ impl StudyDefinition for ControlPlaneBenchmark {
         PlannedRuns::of_independent_tasks(self.endpoint_tasks(options))
     }
 
-    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, options: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         let runner = Runner::new(options)?;
         let mut results = Vec::new();
         for load in &self.loads {

@@ -6,7 +6,7 @@ use crate::runs::trial::Task;
 use crate::studies::shared::fixes::TestedFix;
 use crate::studies::shared::remedies::Remedy;
 use reports::judge_all;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{StudyError, VerdictStatus};
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ impl Case<'_> {
     ) -> Result<String, StudyError> {
         let load_remedy = |remedy: Remedy| {
             let changed = self.source.model_variation(self.scenario.name, &remedy.sets).ok()?;
-            reports::internal::added_defect(self.model.as_ref().ok()?, &changed)
+            reports::diagnosis::judge::added_defect(self.model.as_ref().ok()?, &changed)
                 .is_none()
                 .then(|| (Arc::new(changed), remedy))
         };

@@ -7,9 +7,9 @@ use crate::runs::trial::{RunOutcomes, Task, Trial};
 use crate::studies::shared::Source;
 use crate::studies::shared::year::application_services;
 use reports::Cell;
-use reports::internal::benchmark::Sample;
-use scenarios::internal::is_add_on;
-use sim_kernel::internal::SortedSet;
+use reports::results::benchmark::Sample;
+use scenarios::add_ons::is_add_on;
+use sim_kernel::SortedSet;
 use sim_study::{Findings, StudyError, Unit};
 use std::sync::Arc;
 

@@ -8,9 +8,10 @@ use super::targets::{IncidentVerdict, NORMAL_OPERATION, TargetVerdict};
 use super::year::YearlyLoss;
 use crate::studies::shared::year::NODE_UPGRADE;
 use reports::VerdictStatus;
-use reports::internal::benchmark::{FigureRow, Figures, Order, Sample};
-use reports::internal::{Choice, Contender, Judged};
-use sim_kernel::internal::CompactSort;
+use reports::answer::alternatives::{Choice, Contender};
+use reports::diagnosis::judge::Judged;
+use reports::results::benchmark::{FigureRow, Figures, Order, Sample};
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 
 /// A yearly time lost is much longer than another if it exceeds that by this many seconds, and by this fraction. Both are
@@ -283,7 +284,7 @@ fn sum(rows: &[&FigureRow], columns: usize) -> FigureRow {
 mod tests {
     use super::*;
     use VerdictStatus::{Met, Missed, Open};
-    use reports::internal::{Evidence, judge};
+    use reports::diagnosis::judge::{Evidence, judge};
 
     fn verdict(name: &str, events_a_year: f64, of_runs: VerdictStatus) -> IncidentVerdict {
         IncidentVerdict::new(name, events_a_year, judge(Evidence { of_runs: Some(of_runs), ..Evidence::default() }))

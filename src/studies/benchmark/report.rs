@@ -6,13 +6,13 @@ use super::{row, text_table};
 use crate::runs::trial::Trial;
 use crate::studies::shared::year::NO_INCIDENT;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::format_names;
-use reports::internal::benchmark::{FigureRow, Sample};
+use reports::results::benchmark::{FigureRow, Sample};
+use reports::results::short_answer::format_names;
 use reports::{Cell, Column, Detail, Row, show_value, significant};
-use scenarios::internal::is_add_on;
+use scenarios::add_ons::is_add_on;
 use sim_eks::Model;
 use sim_eks::quantity::counted;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::Unit;
 
 pub(super) fn cost_chart(ranking: &Ranking, total: &FigureRow, title: &str, names: &[String]) -> Diagram {

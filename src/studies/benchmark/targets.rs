@@ -2,10 +2,11 @@
 //! year. The default limits stand for those that the user did not state.
 
 use crate::runs::trial::{Trial, replications_that_miss};
-use reports::internal::{Blame, Evidence, Gap, Judged, judge};
+use reports::diagnosis::judge::{Blame, Evidence, Judged, judge};
+use reports::diagnosis::scope::Gap;
 use reports::{Column, Judgement, VerdictStatus};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// An incident that is expected less often than this in a year is not judged. The value is an assumption. Otherwise the
 /// overlap of two zone outages, once in many thousands of years, would rule out nearly every cluster.

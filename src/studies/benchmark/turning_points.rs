@@ -3,7 +3,7 @@
 use super::ranking::{Ranking, choose};
 use super::targets::{IncidentVerdict, JUDGED_EVENTS_A_YEAR_MIN};
 use serde_json::{Value, json};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// Returns the entries of `year.turning_points` in `result.json`.
 pub(super) fn to_json(ranking: &Ranking) -> Value {

@@ -1,14 +1,21 @@
 //! The answer by the suite's targets: the verdicts of every architecture, and an entry for each scenario in which one
 //! misses an objective. It leads only in suite 3, which has no figures.
 
-use reports::internal::answer::{Answer, Entry, Label, Place, Problem, Table, TableRow, Topic, capitalized};
+use reports::answer::{Answer, Entry};
+use reports::results::sentence_format::capitalized;
+use reports::results::short_answer::{Place, Problem, Table, TableRow, Topic};
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::quantity::counted;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The last row of `result` must hold the prices. After a `leading` answer, the verdicts stay off the first screen.
-pub(super) fn build(result: &StudyResult, leading: Option<Answer>, study: &reports::internal::Judged) -> Answer {
+pub(super) fn build(
+    result: &StudyResult,
+    leading: Option<Answer>,
+    study: &reports::diagnosis::judge::Judged,
+) -> Answer {
     let Some((prices, scenarios)) = result.rows.split_last() else { return Answer::default() };
     let (conclusion, is_leading) = (conclusion(&result.columns, scenarios), leading.is_none());
     let mut answer = leading.unwrap_or_else(|| Answer::new(study.headline(conclusion.clone()).without_target()));

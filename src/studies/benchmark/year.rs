@@ -14,15 +14,15 @@ use crate::studies::shared::year::{
     is_routine, minutes_after_warm_up, user_services,
 };
 use crate::{RunOptions, StoppingRule};
-use reports::internal::benchmark::Sample;
-use reports::internal::{incident_name, is_unfinished_change};
-use scenarios::InputErrors;
-use scenarios::internal::settings_of_incident;
+use reports::diagnosis::run_warnings::is_unfinished_change;
+use reports::results::benchmark::Sample;
+use reports::results::study_result::scorecard::incident_name;
+use scenarios::{InputErrors, settings_of_incident};
 use sim_eks::Model;
-use sim_eks::internal::{DiagnosticKind, HarmKind, SettingGroup};
+use sim_eks::objects::{DiagnosticKind, SettingGroup};
 use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_eks::record::HarmKind;
+use sim_kernel::{SimDuration, SortedSet};
 use sim_study::years::Rate;
 use sim_study::{StudyError, Unit};
 use std::sync::Arc;

@@ -10,16 +10,17 @@ mod proposals;
 mod timeline;
 mod workloads;
 
-use crate::runs::Runner;
+use crate::runs::{PlannedRuns, Runner};
 use crate::studies::StudyDefinition;
 use crate::studies::shared::Source;
-use crate::{PlannedRuns, RunOptions, StoppingRule};
+use crate::studies::shared::observer::Observer;
+use crate::{RunOptions, StoppingRule};
 use comparison::{Comparison, FaultTime};
 use reports::StudyResult;
-use reports::internal::{Evidence, judge};
+use reports::diagnosis::judge::{Evidence, judge};
 use scenarios::drill::Observations;
 use sim_eks::Model;
-use sim_eks::internal::record_history;
+use sim_eks::recorder::record_history;
 use sim_study::StudyError;
 use std::sync::Arc;
 use timeline::Timeline;
@@ -44,7 +45,7 @@ impl StudyDefinition for DrillComparison<'_> {
         PlannedRuns::of_independent_tasks(Vec::new())
     }
 
-    fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, study: &RunOptions<'_>, _: Observer<'_>) -> Result<StudyResult, StudyError> {
         let runner = Runner::new(study)?;
         let count = if let StoppingRule::Exactly(runs) = study.runs { runs } else { StoppingRule::FIRST };
         let runs = simulate(&runner, &self.model, count)?;

@@ -2,12 +2,13 @@
 //! that would explain it.
 
 use super::{Calibration, EXPLAINED_GAP_TOLERANCE, ParameterFit, is_uncertain};
+use reports::answer::{Answer, Entry};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Entry, Label};
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Row, StudyResult, set_flags, show_value};
 use serde_json::json;
 use sim_eks::quantity::counted;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Findings, Unit, VerdictStatus};
 
 /// The maximum number of curves in a chart.
@@ -146,7 +147,7 @@ fn compare(calibration: &Calibration<'_>, findings: &Findings, gap: Option<f64>)
         .add(Entry::conclusion(first).stating(calibration.agrees_with_drill(&simulated).then_some(VerdictStatus::Met)));
     if gap.is_none() && simulated.value.is_some() {
         let text = "No parameter needs a change. If the interval is wide, raise --replications for a stricter test";
-        answer.add(Entry::context(reports::internal::answer::Topic::Fix, text));
+        answer.add(Entry::context(reports::results::short_answer::Topic::Fix, text));
     }
     if let [low, .., high] = sorted_run_values(calibration, findings)[..]
         && gap.is_some()

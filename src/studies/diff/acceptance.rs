@@ -11,18 +11,19 @@ use super::table_lines::{ComparedMetric, TableLine};
 use super::transitions::is_about_limit;
 use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::cluster_incidents::Event;
-use reports::internal::answer::NextStep;
-use sim_eks::internal::{ListStyle, short_list};
+use reports::results::short_answer::NextStep;
+use scenarios::former_names::{Accepted, accepting};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::objects::Severity;
 use sim_eks::record::SERVICES_OVER_LIMIT;
-use sim_kernel::internal::SortedSet;
-use sim_study::internal::FAILING_FRACTION_MAX;
+use sim_kernel::SortedSet;
+use sim_study::FAILING_FRACTION_MAX;
 
 /// The maximum number of names that a note lists.
 const LISTED_NAMES_MAX: usize = 5;
 
 impl Diff<'_> {
-    /// If a table line is a regression, sets its names and marks whether the user accepts it. `subject` is a service or
+    /// If a table line is a regression, sets its name and marks whether the user accepts it. `subject` is a service or
     /// a metric. Returns the accepted names that match.
     pub(super) fn name_and_accept(&self, incident: &Incident, subject: &str, line: &mut TableLine) -> Vec<String> {
         let mut accepted = Vec::new();
@@ -32,7 +33,7 @@ impl Diff<'_> {
         for name in std::iter::once(incident.name.clone()).chain(self.former_names_of(incident)) {
             let of_incident = format!("{REGRESSION_PREFIX}{name}");
             let of_line = if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
-            line.regression_names.push(of_line.clone());
+            line.regression_name.get_or_insert_with(|| of_line.clone());
             accepted.extend([of_line, of_incident].into_iter().filter(|name| self.is_accepted(name)));
         }
         if !accepted.is_empty() {
@@ -78,15 +79,11 @@ impl Diff<'_> {
     fn former_names_of(&self, incident: &Incident) -> Vec<String> {
         let had_own_row = !self.comparison.edits_only_workloads()
             || self.at_rest.as_ref().is_some_and(|at_rest| at_rest.reach.is_cluster_wide);
-        let in_suite: &[&str] = match incident.event {
-            Some(Event::ZoneOutage) => &["zone-lost"],
-            // For an edit of existing applications, the loss of a zone stood for these too.
-            Some(Event::SubnetCut) if !had_own_row => &["zone-lost"],
-            Some(Event::NatOutage) if !had_own_row => &["zone-lost", "peak-nat-lost"],
-            Some(Event::NodeFailure) => &["node-lost"],
-            Some(Event::NodeUpgrade) => &["node-upgrade"],
-            _ => &[],
-        };
+        let event = incident.event.map_or("", Event::name);
+        let mut in_suite = accepting(Accepted::Regression, event).to_vec();
+        if !had_own_row {
+            in_suite.extend(accepting(Accepted::RegressionOfApplication, event));
+        }
         let upgrades_all = incident.event == Some(Event::NodeUpgrade) && incident.name.ends_with("node-upgrade");
         let groups =
             incident.newest_model().into_iter().filter(|_| upgrades_all).flat_map(|it| &it.cluster.node_groups);
@@ -146,17 +143,9 @@ impl Diff<'_> {
 }
 
 /// Returns the names of the regressions that fail the check.
-fn regression_names(rows: &[IncidentResult]) -> Vec<&String> {
-    let names: SortedSet<&String> = regressions(rows).filter_map(|line| line.regression_names.first()).collect();
+pub(super) fn regression_names(rows: &[IncidentResult]) -> Vec<&String> {
+    let names: SortedSet<&String> = regressions(rows).filter_map(|line| line.regression_name.as_ref()).collect();
     names.into_iter().collect()
-}
-
-/// Like [`regression_names`], followed by the names that earlier releases wrote and that scripts still look for.
-pub(super) fn current_and_former_names(rows: &[IncidentResult]) -> Vec<&String> {
-    let current = regression_names(rows);
-    let all = regressions(rows).flat_map(|line| &line.regression_names);
-    let former: SortedSet<&String> = all.filter(|name| current.binary_search(name).is_err()).collect();
-    current.into_iter().chain(former).collect()
 }
 
 fn regressions(rows: &[IncidentResult]) -> impl Iterator<Item = &TableLine> {

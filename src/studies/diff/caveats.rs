@@ -5,14 +5,16 @@ use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
 use super::renames::former_names;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
-use reports::internal::answer::{Entry, Label};
+use reports::answer::Entry;
+use reports::results::study_result::label::Label;
 use reports::show_value;
 use scenarios::UnsimulatedChange;
-use sim_eks::internal::{ListStyle, NoteTopic, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::SortedSet;
+use sim_eks::spec::NoteTopic;
+use sim_kernel::SortedSet;
 use sim_study::Unit;
 
 /// The maximum number of unsimulated changes, and of new warnings, that each get their own sentence. Any others are
@@ -125,7 +127,7 @@ pub(super) fn describe_unsimulated(change: &UnsimulatedChange) -> String {
 
 /// Formats a warning, prefixed with the input field that it concerns. The prefix is omitted for `deployments`, whose
 /// warnings already name the workload.
-fn warning_text(note: &sim_eks::internal::Diagnostic) -> String {
+fn warning_text(note: &sim_eks::objects::Diagnostic) -> String {
     match NoteTopic::new(note.kind, &note.to_note()) {
         NoteTopic::General | NoteTopic::SingleReplicas => note.text.clone(),
         _ => format!("{}: {}", note.field, note.text),

@@ -2,14 +2,12 @@
 //! the input that the change touches.
 
 use super::Diff;
-use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::SCENARIO;
-use crate::studies::shared::cron_jobs;
 use crate::studies::shared::limits::quota_defects;
-use reports::internal::Gap;
+use crate::studies::shared::{Source, cron_jobs};
+use reports::diagnosis::scope::Gap;
 use scenarios::{Comparison, Extras, Imported};
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, Severity};
 use sim_eks::spec::Spec;
 
 /// Returns the defects after the change, each with the severity that it has for the change.

@@ -1,7 +1,7 @@
 //! Finds the changes that cause an effect by trying subsets of them: delta debugging (Zeller, "Yesterday, my program worked.
 //! Today, it does not. Why?", 1999). One cause among n changes takes about 2 log2(n) trials.
 
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::StudyError;
 
 /// The maximum number of independent causes to search for.

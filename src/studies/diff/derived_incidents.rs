@@ -11,7 +11,7 @@ use sim_eks::Model;
 use sim_eks::objects::ServiceLimits;
 use sim_eks::quantity::counted;
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::sync::Arc;
 
 /// The maximum number of edited workloads whose nodes fail, each in its own incident.
@@ -51,7 +51,7 @@ impl ClusterAtRest {
         let [before, after] = self.models.each_ref().map(|model| {
             let names =
                 |groups: Vec<usize>| SortedSet::from_iter(groups.iter().map(|it| &model.cluster.node_groups[*it].name));
-            let fitting = sim_eks::fitting_groups(model).into_iter().enumerate();
+            let fitting = sim_eks::preflight::fitting_groups(model).into_iter().enumerate();
             SortedMap::from_iter(fitting.map(|(index, groups)| (model.workload_full_name(index), names(groups))))
         });
         after.iter().any(|(name, groups)| before.get(name).is_some_and(|earlier| earlier != groups))

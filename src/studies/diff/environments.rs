@@ -1,12 +1,14 @@
 //! Judges a change in each environment that it touches. The worst verdict leads, and the tables have the rows of all.
 
 use super::Diff;
+use crate::RunOptions;
+use crate::runs::PlannedRuns;
 use crate::studies::shared::environments::{summarize_in_first, verdict_rank};
+use crate::studies::shared::observer::Observer;
 use crate::studies::{StudyDefinition, StudyResult};
-use crate::{PlannedRuns, RunOptions};
 use serde_json::{Value, json};
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::CompactSort;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::CompactSort;
 use sim_study::StudyError;
 
 /// The fields of `result.json` that are summed over the environments, and those whose lists are joined.
@@ -41,10 +43,10 @@ impl StudyDefinition for EnvironmentDiffs<'_> {
         PlannedRuns::concat(self.diffs.iter().map(|(_, diff)| diff.work(study)))
     }
 
-    fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, study: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
         let mut results = Vec::new();
         for (name, diff) in &self.diffs {
-            results.push((name.as_str(), diff.answer(study)?));
+            results.push((name.as_str(), diff.answer(study, observer)?));
         }
         if results.len() == 1 && self.untouched.is_empty() {
             return Ok(results.remove(0).1);

@@ -6,7 +6,7 @@ use super::cost::REPORTED_DIFFERENCE_MIN_USD;
 use super::incident_comparison::IncidentResult;
 use super::incidents::IncidentKind;
 use reports::Cell;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_study::VerdictStatus;
 

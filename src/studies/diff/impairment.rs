@@ -5,7 +5,7 @@ use super::runs::{Loss, ZoneRuns};
 use crate::runs::trial::{ImpairedTime, ServiceOutcome};
 use sim_eks::Model;
 use sim_eks::spec::{Spec, StepSpec};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// A way in which a workload or service can be impaired.
 #[derive(Clone, Copy, Debug, PartialEq)]

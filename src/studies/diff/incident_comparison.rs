@@ -17,15 +17,13 @@ use crate::runs::Runner;
 use crate::runs::prepared_cluster::PreparedCluster;
 use crate::studies::shared::reach::Reach;
 use crate::{RunOptions, StoppingRule};
-use reports::internal::Gap;
+use reports::diagnosis::scope::Gap;
 use reports::{Cell, RunWarning};
 use scenarios::Transition;
 use sim_eks::record::LimitDoubt;
 use sim_eks::{Model, Run};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::internal::SortedSet;
-use sim_study::internal::is_frequent;
-use sim_study::{AnalysisSchedule, StudyError};
+use sim_kernel::{CompactSort, SortedSet};
+use sim_study::{AnalysisSchedule, StudyError, is_frequent};
 use std::sync::Arc;
 
 /// The default maximum number of replications for an incident whose comparison stays inconclusive.
@@ -379,8 +377,9 @@ fn run_warnings_after_change(kind: IncidentKind, sides: &[RunsByZone; 2]) -> Vec
     });
     let mut kept: Vec<RunWarning> = Vec::new();
     for warning in after.into_iter().filter(|warning| is_chosen || !warning.is_gap()) {
-        let is_among =
-            |others: &[RunWarning]| others.iter().any(|other| reports::internal::is_same_warning(other, &warning));
+        let is_among = |others: &[RunWarning]| {
+            others.iter().any(|other| reports::diagnosis::run_warnings::is_same_warning(other, &warning))
+        };
         if !(is_among(&kept) || warning.is_about_verdict() && is_among(&before)) {
             kept.push(warning);
         }
@@ -403,7 +402,7 @@ fn doubt_regressions_of_assumed_replicas(
             names.extend(behind);
         }
     }
-    (!names.is_empty()).then(|| reports::internal::assumed_replicas_warning(&Vec::from_iter(names)))
+    (!names.is_empty()).then(|| reports::diagnosis::run_warnings::assumed_replicas_warning(&Vec::from_iter(names)))
 }
 
 /// Makes each regression inconclusive that an unknown setting of the cluster may explain. Returns whether there is one.

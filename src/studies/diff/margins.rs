@@ -9,9 +9,9 @@ use super::table_lines::TableLine;
 use crate::studies::shared::margins::{Margin, Resource, main_container, service_of};
 use crate::studies::shared::remedies::remedy_for_margin;
 use reports::Cell;
-use reports::internal::answer::format_names;
+use reports::results::short_answer::format_names;
 use sim_eks::Model;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 use sim_study::{Unit, VerdictStatus};
 
 /// A margin that is thin on one side, and that the change alters.

@@ -2,10 +2,9 @@
 
 use super::impairment::Impairment;
 use super::runs::{Loss, ZoneRuns};
-use sim_eks::internal::HarmKind;
 use sim_eks::measures;
-use sim_study::internal::RunStatus;
-use sim_study::{Better, Objective, Unit};
+use sim_eks::record::HarmKind;
+use sim_study::{Better, Objective, RunStatus, Unit};
 
 /// Stands for the latency of an unserved request: twice the request timeout of the API server.
 const NOT_SERVED_LOSS_S: f64 = 120.0;
@@ -21,7 +20,7 @@ const FLOOR_FRACTION_OF_ALLOWED_LOSS: f64 = 0.2;
 pub(super) const FLOOR_FAILED_REQUEST_FRACTION: f64 = 0.002;
 /// The [`Metric::min_reference_loss`] for downtime, in seconds. It is twice the longest outage that the reports
 /// classify as brief.
-pub(super) const FLOOR_DOWNTIME_S: f64 = 2.0 * reports::blast_radius::BlastRadius::BRIEF_S;
+pub(super) const FLOOR_DOWNTIME_S: f64 = 2.0 * reports::diagnosis::blast_radius::BlastRadius::BRIEF_S;
 /// The [`Metric::min_reference_loss`] for a count that an objective requires to be zero.
 const FLOOR_COUNT: f64 = 10.0;
 

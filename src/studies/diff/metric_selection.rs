@@ -9,18 +9,16 @@ use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
 use crate::studies::shared::reach::Reach;
-use reports::internal::requesters;
-use sim_eks::internal::DiagnosticKind;
+use reports::answer::requests::requesters;
 use sim_eks::measures::requests::{RequestMetric, Requester};
+use sim_eks::objects::DiagnosticKind;
 
 use sim_eks::Model;
-use sim_eks::internal::{HarmKind, is_unknown_address};
-use sim_eks::plan::Client;
-use sim_eks::record::{service_downtime_metric, service_measures_of};
+use sim_eks::plan::{Client, is_unknown_address};
+use sim_eks::record::{HarmKind, service_downtime_metric, service_measures_of};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
-use sim_kernel::internal::{SortedMap, SortedSet};
-use sim_study::internal::FAILING_FRACTION_MAX;
-use sim_study::{Objective, Unit};
+use sim_kernel::{SortedMap, SortedSet};
+use sim_study::{FAILING_FRACTION_MAX, Objective, Unit};
 
 // These constants are the `Metric::min_reference_loss` values for metrics without an objective. They keep a tiny
 // increase from zero from counting as a regression. All are assumptions.

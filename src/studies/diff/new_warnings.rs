@@ -3,8 +3,9 @@
 use super::Diff;
 use super::incidents::IncidentKind;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic};
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::spec::NoteTopic;
+use sim_kernel::SortedMap;
 
 type ByKindAndObject<'m> = SortedMap<(DiagnosticKind, &'m str), Vec<&'m Diagnostic>>;
 

@@ -1,7 +1,7 @@
 //! The output of `diff`: the summary, the table and the JSON fields.
 
 use super::Diff;
-use super::acceptance::current_and_former_names;
+use super::acceptance::regression_names;
 use super::caveats::describe_unsimulated;
 use super::classification::MetricFinding;
 use super::headline::is_cost_difference_noise;
@@ -11,14 +11,17 @@ use super::limits::format_percent;
 use super::table_lines::TableLine;
 use crate::RunOptions;
 use crate::studies::shared::tested::tested_incidents;
-use reports::internal::answer::{Answer, Entry, Label, Topic};
-use reports::internal::{Evidence, Gap, Judged, judge};
+use reports::answer::{Answer, Entry};
+use reports::diagnosis::judge::{Evidence, Judged, judge};
+use reports::diagnosis::scope::Gap;
+use reports::results::short_answer::Topic;
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Detail, RunWarning, StudyResult};
 use serde_json::{Value, json};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::collections::BTreeMap;
 
 /// The maximum number of causes, metrics or incidents that a sentence lists.
@@ -215,11 +218,11 @@ impl Diff<'_> {
             "exceeds_limit": self.exceeds_cost_limit(rows),
             "is_noise": is_cost_difference_noise(rows),
         });
-        let warning = |note: &sim_eks::internal::Diagnostic| json!({ "place": note.place, "field": note.field, "text": note.text });
+        let warning = |note: &sim_eks::objects::Diagnostic| json!({ "place": note.place, "field": note.field, "text": note.text });
         let [stopped, started] = self.stopped_and_started();
         let fields = [
             ("regressions", json!(count(MetricFinding::Worse))),
-            ("regression_names", json!(current_and_former_names(rows))),
+            ("regression_names", json!(regression_names(rows))),
             ("trade_offs", json!(count(MetricFinding::TradeOff))),
             ("improvements", json!(count(MetricFinding::Better))),
             ("inconclusive", json!(count(MetricFinding::Inconclusive))),

@@ -7,11 +7,9 @@ use crate::studies::shared::Source;
 use crate::studies::shared::reach::keep_requests_to;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::ServiceLimits;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, ServiceLimits};
 use sim_eks::record::SERVICES_OVER_LIMIT;
-use sim_kernel::internal::SortedSet;
-use sim_kernel::{Digest, SimDuration};
+use sim_kernel::{Digest, SimDuration, SortedSet};
 
 /// The warm-up time when normal operation is simulated. It lets a node autoscaler add nodes for Pending pods before
 /// measuring starts.

@@ -3,7 +3,7 @@
 use super::Diff;
 use super::caveats::LISTED_CAVEATS_MAX;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::plan::{NodeGroup, Subnet};
 
 const ADDRESSES_PER_PREFIX: u64 = 16;

@@ -3,10 +3,10 @@
 use super::Diff;
 use super::renames::former_names;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::objects::MonitoredService;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The maximum number of services that the headline names for each verb.
 const LISTED_SERVICES_MAX: usize = 2;

@@ -2,9 +2,10 @@
 
 use super::Diff;
 use super::caveats::truncate_and_note_remainder;
-use reports::internal::answer::{Entry, Label};
+use reports::answer::Entry;
+use reports::results::study_result::label::Label;
 use scenarios::UnsimulatedChange;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 
 impl Diff<'_> {
     pub(super) fn broken_references(&self) -> Vec<String> {

@@ -2,9 +2,9 @@
 //!
 //! The outages of a renamed service are compared, except in a rollout or a targeted node failure.
 
-use scenarios::internal::image_repository;
+use scenarios::image_repository;
 use sim_eks::Model;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The properties by which a service is recognized under another name, the most reliable first: its pod labels, its
 /// name without the namespace, its image, and its image repository.

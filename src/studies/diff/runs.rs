@@ -8,12 +8,11 @@ use crate::runs::Runner;
 use crate::runs::prepared_cluster::PreparedCluster;
 use crate::runs::run_source::models_per_fault_zone;
 use crate::runs::trial::{Outcomes, ServiceOutcome, Task, Trial};
-use reports::diagnosis::Cause;
-use reports::diagnosis::{Diagnosis, RankedCause};
+use reports::diagnosis::{Cause, Diagnosis, RankedCause};
 use scenarios::Suite;
 use sim_eks::record::{DOWNTIME, DetailedRecord, SYNTHETIC_LOSS};
 use sim_eks::{Collection, Model};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
@@ -125,7 +124,7 @@ impl ZoneRuns {
         let diagnosis = self.diagnosis(&Metric { value_source, ..metric.clone() });
         let main = diagnosis.as_ref().and_then(Diagnosis::main_cause);
         origins.extend(main.iter().flat_map(|it| &it.parts).filter_map(|it| it.workload.clone()));
-        let miss = reports::internal::Miss::new(
+        let miss = reports::diagnosis::judge::Miss::new(
             sim_eks::spec::Spec::of(&self.model),
             origins,
             Vec::from_iter(main.map(|it| it.cause)),

@@ -20,8 +20,8 @@ pub(super) struct TableLine {
     pub responsible_changes: Vec<String>,
     /// The changes behind each entry of `responsible_changes`, if subsets of the changes were tested.
     pub causes: Vec<ResponsibleChanges>,
-    /// The name by which the user accepts the regression, and then its former names. Empty if the line is not a regression.
-    pub regression_names: Vec<String>,
+    /// The name by which the user accepts the regression. `None` if the line is not a regression.
+    pub regression_name: Option<String>,
     /// The diagnosed problem in the runs after the change.
     pub diagnosis: Option<String>,
     /// Whether the line is hidden in the terminal, and appears only in the output files and the HTML report.
@@ -43,7 +43,7 @@ impl TableLine {
             finding,
             responsible_changes: Vec::new(),
             causes: Vec::new(),
-            regression_names: Vec::new(),
+            regression_name: None,
             diagnosis: None,
             is_hidden_in_terminal: false,
         }

@@ -21,7 +21,7 @@ use crate::runs::Runner;
 use crate::studies::shared::cluster_incidents::FAILED_REQUESTS;
 use reports::show_value;
 use sim_eks::Model;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 use sim_study::{StudyError, Unit};
 use std::sync::Arc;
 

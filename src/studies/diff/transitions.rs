@@ -9,11 +9,11 @@ use super::metric::ValueSource;
 use super::runs::RunsByZone;
 use super::table_lines::ComparedMetric;
 use crate::runs::Runner;
-use reports::internal::answer::format_names;
+use reports::results::short_answer::format_names;
 use scenarios::{Transition, TransitionVariant};
 use sim_eks::Model;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::StudyError;
 
 const GRADUAL_DRAIN_ADVICE: &str =

@@ -6,11 +6,11 @@ use crate::studies::shared::pod_limit::usable_pod_slots;
 use reports::{Cell, Column, Detail, Row};
 use serde::Serialize;
 use sim_eks::Model;
-use sim_eks::internal::{AddressPool, PoolSettings, is_subnet_size_assumed};
 use sim_eks::plan::NodeGroup;
+use sim_eks::preflight::{AddressPool, PoolSettings, is_subnet_size_assumed};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Capacity {

@@ -4,9 +4,9 @@ use super::workload_limits::WorkloadLimits;
 use crate::studies::shared::dependency_load;
 use crate::studies::shared::limits::data_plane::DataPlane;
 use crate::studies::shared::limits::limit::{Limit, Usage};
-use scenarios::internal::{GrowingWorkloads, RequestLoad, WorkloadGrowth};
+use scenarios::growth::{GrowingWorkloads, RequestLoad, WorkloadGrowth};
 use sim_eks::Model;
-use sim_eks::internal::ClusterSize;
+use sim_eks::preflight::ClusterSize;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 

@@ -10,7 +10,7 @@ use crate::runs::Runner;
 use crate::runs::trial::Task;
 use crate::studies::shared::experience::Experience;
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
-use scenarios::internal::WorkloadGrowth;
+use scenarios::growth::WorkloadGrowth;
 use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model};
 use sim_kernel::SimDuration;
@@ -66,7 +66,7 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
 
 pub(super) fn leave_out_other_limits(model: &mut Model) {
     // The control plane has simulations of its own.
-    scenarios::internal::reduce_api_load(model);
+    scenarios::scenario::api_load::reduce_api_load(model);
     model.objects.api_load.observed = Default::default();
     model.objects.api_load.other_memory_bytes = 0;
     model.plan.churn = 0.0;

@@ -8,9 +8,9 @@ use crate::studies::shared::limits::replay::{Replay, SLO_SECONDS};
 use crate::studies::shared::limits::tiers::{TierReach, tier_name};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::{Cell, Column, Detail, Row, show_value, significant};
-use sim_eks::internal::RequestStream;
 use sim_eks::objects::Severity;
 use sim_eks::plan::WorkloadCall;
+use sim_eks::preflight::RequestStream;
 use sim_eks::quantity::Tier;
 use sim_study::{Unit, VerdictStatus};
 

@@ -6,7 +6,8 @@
 use super::cluster::GrowingCluster;
 use super::confirmation::CHANCE_MARGIN;
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
-use scenarios::internal::{WorkloadGrowth, is_application};
+use scenarios::audience::is_application;
+use scenarios::growth::WorkloadGrowth;
 
 /// Lowers the limits of zonal node groups. A `required` growth that only this margin breaks is not known to fail.
 pub(super) fn keep_margin(cluster: &GrowingCluster, limits: &mut [Limit], [required, horizon]: [f64; 2]) {
@@ -45,7 +46,7 @@ fn nodes_left_in_other_zones(cluster: &GrowingCluster, first: usize) -> f64 {
         *spare_by_zone.entry(zone.index()).or_insert(0.0) += f64::from(max.saturating_sub(group.desired));
     }
     let (mut has_spread, mut has_others) = (false, false);
-    for (index, groups) in sim_eks::fitting_groups(model).iter().enumerate() {
+    for (index, groups) in sim_eks::preflight::fitting_groups(model).iter().enumerate() {
         if groups.contains(&first) && is_application(model, index) && growing.kinds()[index] != WorkloadGrowth::Load {
             let is_spread = growing.grows_in_every_zone(model, index);
             (has_spread, has_others) = (has_spread || is_spread, has_others || !is_spread);

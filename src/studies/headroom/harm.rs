@@ -5,8 +5,8 @@ use crate::runs::trial::{Trial, replications_that_miss};
 use crate::studies::shared::limits::limit::{Kind, Usage};
 use crate::studies::shared::request_targets::{is_latency, is_request_target, of_whole_run};
 use reports::diagnosis::{Cause, Diagnosis, Part, Subject};
-use scenarios::internal::RequestLoad;
-use sim_eks::internal::workloads_with_full_name;
+use scenarios::growth::RequestLoad;
+use sim_eks::plan::workloads_with_full_name;
 use sim_eks::record::{DecidingFilter, SchedulingFailure};
 
 /// The metrics of `incidents/growth` that these runs judge, with causes before their effects.
@@ -175,7 +175,7 @@ fn why_pending(trial: &Trial, part: Option<&Part>, workload: Option<usize>) -> R
         NoSpareCapacity | NodeGroupMaximum | AutoscalerUnavailable | TopologySpread | PodAffinity | Preemption => {
             let named =
                 model.cluster.node_groups.iter().position(|it| part.subject == Subject::NodeGroup(it.name.clone()));
-            let fitting = workload.and_then(|index| sim_eks::fitting_groups(model).into_iter().nth(index));
+            let fitting = workload.and_then(|index| sim_eks::preflight::fitting_groups(model).into_iter().nth(index));
             match max_nodes.is_some_and(|max| mean("nodes.peak") + 1.0 > max.into()) {
                 true => Reason::AllNodes,
                 false => Reason::Nodes(fitting.into_iter().flatten().chain(named).collect()),

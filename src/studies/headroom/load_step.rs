@@ -14,7 +14,7 @@ use crate::runs::Runner;
 use crate::runs::trial::{Task, Trial};
 use crate::studies::shared::request_targets::missed_target;
 use doubling::Doubling;
-use scenarios::internal::GrowingWorkloads;
+use scenarios::growth::GrowingWorkloads;
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::plan::traffic::Demand;

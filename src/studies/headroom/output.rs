@@ -13,16 +13,21 @@ use crate::studies::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use crate::studies::shared::limits::tiers::TierReach;
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Place, STATE_REPLICAS, Topic, uncapitalized};
-use reports::internal::{Evidence, assumed_replicas_warning, judge};
+use reports::answer::judged::STATE_REPLICAS;
+use reports::answer::{Answer, Entry};
+use reports::diagnosis::judge::{Evidence, judge};
+use reports::diagnosis::run_warnings::assumed_replicas_warning;
+use reports::results::sentence_format::uncapitalized;
+use reports::results::short_answer::{NextStep, Place, Topic};
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Row, StudyResult, set_flags, significant};
-use scenarios::internal::{PlatformLimit, WorkloadGrowth};
+use scenarios::growth::WorkloadGrowth;
+use scenarios::platform_limits::PlatformLimit;
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
-use sim_study::internal::worst_verdict;
-use sim_study::{Unit, VerdictStatus};
+use sim_kernel::CompactSort;
+use sim_study::{Unit, VerdictStatus, worst_verdict};
 
 /// The number of limits in the short table: at least the first figure, and at most the second.
 const SHOWN_LIMITS: [usize; 2] = [3, 5];

@@ -5,7 +5,7 @@ use super::load_step::LoadStep;
 use crate::studies::shared::limits::limit::Limit;
 use reports::{StudyResult, VerdictStatus};
 
-/// The outcome of a [`Headroom`](super::Headroom) study.
+/// The outcome of [`Simulation::headroom`](crate::Simulation::headroom).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct HeadroomReport {
@@ -21,7 +21,7 @@ pub struct HeadroomReport {
     pub largest_step: Option<f64>,
     /// The seconds from a sudden doubling of the traffic until the last pod that it needs is warm and gets requests.
     pub doubling_s: Option<f64>,
-    /// The cheapest tested change with which the cluster takes the step of [`super::Headroom::with_step`].
+    /// The cheapest tested change with which the cluster takes the step of `ekssim headroom --step`.
     pub step_fix: Option<GrowthFix>,
 }
 

@@ -8,11 +8,11 @@ use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::margins::{Crash, Evidence, Margin, Resource, load_margins, service_of, weakness_name};
 use reports::diagnosis::Cause;
 use reports::{Cell, Row, show_value};
-use scenarios::internal::WorkloadGrowth;
+use scenarios::growth::WorkloadGrowth;
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{StudyError, Unit, VerdictStatus};
 use std::sync::Arc;
 

@@ -10,10 +10,11 @@ use crate::studies::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use crate::studies::shared::margins::main_container;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, MissingRequests, SET_REQUESTS};
 use crate::studies::shared::remedies::format_names;
-use reports::internal::answer::STATE_REPLICAS;
-use scenarios::internal::{PlatformLimit, RequestLoad, WorkloadGrowth, has_measured_cpu, quota_command};
+use reports::answer::judged::STATE_REPLICAS;
+use scenarios::growth::{RequestLoad, WorkloadGrowth, has_measured_cpu};
+use scenarios::platform_limits::{PlatformLimit, quota_command};
 use sim_eks::Model;
-use sim_eks::internal::workloads_with_full_name;
+use sim_eks::plan::workloads_with_full_name;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 

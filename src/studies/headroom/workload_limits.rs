@@ -3,9 +3,10 @@
 use crate::runs::prepared_cluster::PreparedCluster;
 use crate::studies::shared::limits::limit::{Kind, Usage};
 use crate::studies::shared::margins::{Bound, Evidence, Margin, Resource, load_margins};
-use scenarios::internal::{GrowingWorkloads, Watched, WorkloadGrowth, watched_by};
+use scenarios::add_ons::{Watched, watched_by};
+use scenarios::growth::{GrowingWorkloads, WorkloadGrowth};
 use sim_eks::Model;
-use sim_eks::internal::ClusterSize;
+use sim_eks::preflight::ClusterSize;
 use sim_eks::quantity::counted;
 use std::sync::Arc;
 

@@ -4,15 +4,16 @@
 
 use super::experience::has_known_traffic;
 use super::survivors::{left_of, zone_count, zones_of_workloads};
-use reports::internal::answer::{Answer, Label};
+use reports::answer::Answer;
+use reports::results::study_result::label::Label;
 use reports::{show_value, significant};
-use scenarios::internal::{ASSUMED_CPU_PER_REQUEST, ASSUMED_SERVICE_TIME, RequestLoad, is_metrics_server_assumed};
+use scenarios::growth::{ASSUMED_CPU_PER_REQUEST, ASSUMED_SERVICE_TIME, RequestLoad};
+use scenarios::scenario::metrics_server::is_metrics_server_assumed;
 use serde::Serialize;
 use sim_eks::Model;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_kernel::Distribution;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, Distribution};
 use sim_study::Unit;
 
 /// The most workloads whose arithmetic is written out. The first screen has only the busiest.

@@ -11,8 +11,8 @@ mod placements;
 pub(crate) use exposure::{Exposure, FailureDomain};
 pub(crate) use placements::{InstancesInUse, Placement, draw_placements};
 
-use scenarios::internal::is_application;
-use scenarios::internal::{QUIET_HOUR, replica_floors};
+use scenarios::audience::is_application;
+use scenarios::quiet_hour::{QUIET_HOUR, replica_floors};
 use sim_eks::Model;
 use sim_eks::objects::DependencyKind;
 use sim_eks::plan::NodeGroup;
@@ -118,6 +118,11 @@ pub(crate) enum Scope {
 }
 
 impl Event {
+    /// Returns the name of the event, such as `zone-outage`.
+    pub fn name(self) -> &'static str {
+        self.description().0
+    }
+
     /// Returns the noun phrase for the event, such as `a zone outage`.
     pub fn title(self) -> &'static str {
         self.description().1
@@ -409,7 +414,7 @@ fn quiet_hour_incidents(model: &Model, incidents: &[Incident]) -> Vec<Incident> 
     if floors.is_empty() {
         return Vec::new();
     }
-    let fitting = sim_eks::fitting_groups(model);
+    let fitting = sim_eks::preflight::fitting_groups(model);
     let is_repeated = |incident: &&Incident| match incident.scope {
         Scope::Drain(group) => floors.iter().any(|(workload, _)| fitting[*workload].contains(&group)),
         _ => matches!(incident.event, Event::ZoneOutage | Event::FargatePatch),

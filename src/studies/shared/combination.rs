@@ -1,7 +1,7 @@
-//! One combination of settings in a sweep or sizing study.
+//! One combination of settings in a sweep.
 
 use reports::Row;
-use sim_eks::Plan;
+use sim_eks::Model;
 use std::sync::Arc;
 
 /// A plan, with the settings that distinguish it from the study's other plans.
@@ -13,7 +13,7 @@ pub struct Combination {
     /// objectives must use the same metrics.
     pub settings: Vec<(String, String)>,
     /// The plan with these settings applied.
-    pub plan: Arc<Plan>,
+    pub model: Arc<Model>,
 }
 
 impl Combination {

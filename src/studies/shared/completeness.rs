@@ -4,12 +4,11 @@
 //! run what was not read.
 
 use super::Source;
-use reports::internal::Gap;
-use scenarios::internal::has_application;
+use reports::diagnosis::scope::Gap;
+use scenarios::audience::has_application;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, NoteTopic, SettingGroup};
-use sim_eks::objects::{Defect, DefectKind, Severity};
-use sim_eks::spec::Spec;
+use sim_eks::objects::{Defect, DefectKind, Diagnostic, SettingGroup, Severity};
+use sim_eks::spec::{NoteTopic, Spec};
 
 /// How much of the application the input has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use super::experience::has_known_traffic;
 use super::limits::limit::{Kind, Usage};
 use reports::significant;
-use scenarios::internal::ASSUMED_RESPONSE_TIME_S;
+use scenarios::growth::ASSUMED_RESPONSE_TIME_S;
 use sim_eks::Model;
 use sim_eks::objects::{Dependency, DependencyKind};
 

@@ -1,7 +1,7 @@
 //! What a study of several environments says about those that do not lead.
 
 use crate::studies::StudyResult;
-use reports::internal::answer::Label;
+use reports::results::study_result::label::Label;
 use serde_json::json;
 use sim_study::VerdictStatus;
 

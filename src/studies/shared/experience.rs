@@ -4,7 +4,7 @@ use reports::Cell;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use sim_eks::Model;
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Findings, Unit};
 
 pub(crate) const NORMAL_OPERATION: &str = "normal operation";
@@ -45,7 +45,8 @@ pub(crate) fn has_known_traffic(model: &Model) -> bool {
 pub(crate) fn charts(model: &Model, x: &Axis, curves: &[(String, Vec<(f64, Experience)>)]) -> Vec<Diagram> {
     let metrics = [Requester::Traffic.latency_of_served(99), Requester::Traffic.metric(RequestMetric::Served)];
     let mut charts = Vec::new();
-    for (at, (title, unit)) in reports::internal::USER_CHARTS.into_iter().zip([Unit::Seconds, Unit::Share]).enumerate()
+    for (at, (title, unit)) in
+        reports::formats::html::USER_CHARTS.into_iter().zip([Unit::Seconds, Unit::Share]).enumerate()
     {
         let mut lines = Vec::new();
         for (label, points) in curves {
@@ -56,7 +57,7 @@ pub(crate) fn charts(model: &Model, x: &Axis, curves: &[(String, Vec<(f64, Exper
             }
         }
         if !lines.is_empty() {
-            let target = reports::internal::chart_target(model, &metrics[at]);
+            let target = reports::formats::figures::targets::chart_target(model, &metrics[at]);
             let limit = target.map(|it| (it.threshold, format!("target {}", it.text)));
             charts.push(Diagram::Scatter(Scatter {
                 title: title.to_owned(),

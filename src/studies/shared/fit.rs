@@ -3,7 +3,7 @@
 use super::Source;
 use crate::RunOptions;
 use crate::studies::StudyResult;
-use reports::fit::Fit;
+use reports::diagnosis::fit::Fit;
 use scenarios::InputErrors;
 use scenarios::measured::{AS_WRITTEN, healthy_at_measured_load, raise_to_mean_cpu};
 use sim_eks::objects::MeasuredLoad;

@@ -1,10 +1,11 @@
 //! Scales a cluster's workloads and traffic for capacity planning.
 
 use super::margins::load_margins;
-use scenarios::internal::{GrowingWorkloads, PlatformLimit, WorkloadGrowth, is_user_facing};
+use scenarios::audience::is_user_facing;
+use scenarios::growth::{GrowingWorkloads, WorkloadGrowth};
+use scenarios::platform_limits::PlatformLimit;
 use scenarios::problem::did_you_mean;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, Severity};
 use sim_eks::plan::PlannedWorkload;
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_eks::{Model, Plan};
@@ -33,19 +34,6 @@ pub enum GrowthError {
 const PODS_MAX: u64 = PlatformLimit::PODS.default.expect("Kubernetes publishes it");
 
 impl Growth {
-    /// Applies the growth factors to a plan. This multiplies the traffic, the replicas and CPU load of the workloads,
-    /// and the values of scheduled replica and load changes. Returns the names of the workloads whose growth is capped
-    /// by the `maxReplicas` of their HorizontalPodAutoscaler.
-    ///
-    /// # Errors
-    /// Returns a [`GrowthError`], after which the plan must not be used.
-    pub fn apply(&self, plan: &mut Plan) -> Result<Vec<String>, GrowthError> {
-        let mut model = Model::from(plan.clone());
-        let capped = self.apply_to_model(&mut model)?;
-        *plan = model.plan;
-        Ok(capped)
-    }
-
     pub(crate) fn apply_to_model(&self, model: &mut Model) -> Result<Vec<String>, GrowthError> {
         let plan = &model.plan;
         if *self == Growth::default() {
@@ -111,8 +99,8 @@ pub(crate) fn names_of_unmeasured_services(model: &Model, growing: &GrowingWorkl
             || loads.iter().any(|margin| margin.workload == index);
         // That a pod on each node serves no growing load is only a guess.
         let is_guess = growing.kinds()[index] == WorkloadGrowth::Load
-            && !scenarios::internal::keeps_data(model, index)
-            && scenarios::internal::has_one_pod_per_node(model, index);
+            && !scenarios::replica_safety::keeps_data(model, index)
+            && scenarios::growth::has_one_pod_per_node(model, index);
         let matters = is_guess
             || !any_grows
             || graph.services_of(index).iter().any(|service| is_user_facing(model, &graph, *service));

@@ -3,13 +3,13 @@
 use super::cluster_incidents::FAILED_REQUESTS;
 use super::root_cause::{RootCause, WeaknessId, service_object};
 use crate::runs::trial::{RunOutcomes, outages_by_root};
-use reports::blast_radius::BlastRadius;
+use reports::diagnosis::blast_radius::BlastRadius;
+use reports::diagnosis::cause::Role;
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Stage, Subject, diagnose_outages};
-use reports::internal::audit::Harm;
-use reports::internal::causes::Role;
+use reports::results::audit::Harm;
+use scenarios::former_names::{Accepted, accepting};
 use sim_eks::Model;
-use sim_eks::internal::HarmKind;
-use sim_eks::record::{DetailedRecord, DownReason};
+use sim_eks::record::{DetailedRecord, DownReason, HarmKind};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 
 /// The downtime in seconds that is worth a blocked operation, or lost requests or data. The value is an assumption.
@@ -114,7 +114,10 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         lost_s: outage.downtime.exceeded_lost_limit.map(|_| outage.downtime.lost.as_secs_f64()),
         downtime_s: outage.downtime.down.as_secs_f64(),
         is_unfinished: outage.downtime.is_down_at_end,
-        until: outage.downtime.lasts_until_repair.then(|| reports::internal::until_repair(Spec::of(model))),
+        until: outage
+            .downtime
+            .lasts_until_repair
+            .then(|| reports::answer::headline::limits::until_repair(Spec::of(model))),
         root: root.clone(),
         cause,
         explanation: outage.explanation.clone(),
@@ -248,11 +251,21 @@ impl Impact {
     /// Returns the names that accept the weakness: its own, those of contributing causes, and those that an earlier
     /// release gave the same outage.
     pub fn accepting_names(&self) -> impl Iterator<Item = String> {
-        let former = self.cause.id.kind.info().former.iter().filter(|(harm, _)| *harm == self.harm);
-        let former = former.map(|(_, cause)| format!("{}:{}", cause.name(), self.root));
-        let launch = (self.cause.id.kind == Cause::LaunchInFailedZone)
-            .then(|| WeaknessId { kind: Cause::NodeLaunchTime, ..self.cause.id.clone() }.name());
-        std::iter::once(&self.cause.id).chain(&self.other_causes).map(WeaknessId::name).chain(former).chain(launch)
+        let (id, kind) = (&self.cause.id, self.cause.id.kind.name());
+        let of_harm = match self.harm {
+            Harm::Outage => accepting(Accepted::Outage, &kind),
+            Harm::BlockedOperation => accepting(Accepted::BlockedOperation, &kind),
+            Harm::LostWork => accepting(Accepted::LostWork, &kind),
+            _ => &[],
+        };
+        let mut names = Vec::from_iter(std::iter::once(id).chain(&self.other_causes).map(WeaknessId::name));
+        for former in of_harm {
+            names.push(format!("{former}:{}", self.root));
+        }
+        for former in accepting(Accepted::Weakness, &kind) {
+            names.push(id.name().replacen(&kind, former, 1));
+        }
+        names.into_iter()
     }
 
     /// Returns whether the cause is a setting of the service in which the failure originates.

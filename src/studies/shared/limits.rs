@@ -18,7 +18,7 @@ use super::margins::THIN_MARGIN;
 use data_plane::DataPlane;
 use limit::{Basis, Kind, Usage};
 use reports::diagnosis::Cause;
-use scenarios::internal::{PlatformLimit, quota_command};
+use scenarios::platform_limits::{PlatformLimit, quota_command};
 use sim_eks::Model;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::plan::{Note, NoteKind};
@@ -107,7 +107,7 @@ pub(crate) fn exceeded_own_quota(model: &Model) -> Option<ExceededQuota> {
 /// Returns whether a change adds a defect, or exceeds a quota that the cluster keeps `today`. Runs show neither.
 pub(crate) fn adds_obstacle(today: &Model, changed: &Model) -> bool {
     let is_new = |quota: &ExceededQuota| exceeded_quotas(today).iter().all(|old| old.key != quota.key);
-    reports::internal::added_defect(today, changed).is_some()
+    reports::diagnosis::judge::added_defect(today, changed).is_some()
         || changed.cluster.node_groups != today.cluster.node_groups
             && exceeded_quotas_after_change(today, changed).iter().any(is_new)
 }
@@ -125,7 +125,7 @@ pub fn quota_warnings(model: &Model) -> Vec<Note> {
 
 /// Returns the limits that are nearly used up, which `audit` and `headroom` report without a run.
 pub fn thin_margins(model: &Model) -> Vec<Defect> {
-    let usage = if scenarios::internal::has_application(model) { usage_today(model) } else { Vec::new() };
+    let usage = if scenarios::audience::has_application(model) { usage_today(model) } else { Vec::new() };
     let mut defects = Vec::from_iter(usage.iter().filter_map(|it| Some(ThinMargin::of(it, model)?.defect)));
     defects.retain(|it| {
         model.objects.service_limits.as_ref().is_none_or(|limits| !limits.accepted.contains_key(&it.name()))

@@ -21,7 +21,7 @@ use sim_eks::Model;
 use sim_eks::objects::{Container, ContainerHistory};
 use sim_eks::plan::{NodeGroup, Offering};
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cell::OnceCell;
 
 /// The growth that a measured use must survive, for memory and for every limit of the cluster. The value is an assumption.
@@ -179,7 +179,7 @@ impl<'m> FittingNodes<'m> {
     }
 
     fn groups(&self, workload: usize) -> impl Iterator<Item = &'m NodeGroup> + Clone {
-        let indices = self.groups.get_or_init(|| sim_eks::fitting_groups(self.model)).get(workload);
+        let indices = self.groups.get_or_init(|| sim_eks::preflight::fitting_groups(self.model)).get(workload);
         indices.into_iter().flatten().map(|index| &self.model.cluster.node_groups[*index])
     }
 

@@ -3,11 +3,11 @@
 
 use super::margins::main_container;
 use super::remedies::format_names;
-use scenarios::internal::is_application;
+use scenarios::audience::is_application;
 use sim_eks::Model;
 use sim_eks::objects::MeasuredLoad;
 use sim_eks::plan::PlannedWorkload;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The step that decides a verdict which rests on pods without requests.
 pub(crate) const SET_REQUESTS: &str = "give those pods requests, or measure them with ekssim snapshot";

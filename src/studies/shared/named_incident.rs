@@ -5,7 +5,8 @@ use super::cluster_incidents::{
 };
 use super::margins::{Margin, Resource};
 use super::year::{Nodes, is_self_managed};
-use scenarios::internal::{QUIET_HOUR, is_application, replica_floors};
+use scenarios::audience::is_application;
+use scenarios::quiet_hour::{QUIET_HOUR, replica_floors};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use sim_eks::spec::ServiceGraph;

@@ -8,15 +8,14 @@ use super::remedies::{can_lose_nodes, has_node_drains};
 use crate::studies::shared::cluster_incidents::{Event, Incident, Scope};
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::root_cause::{RootCause, WeaknessId};
+use reports::diagnosis::cause::{Role, Trait};
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
-use reports::internal::causes::{Role, Trait};
+use reports::results::audit::Harm;
 use sim_eks::Model;
-use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::ZONE_LABEL;
-use sim_eks::plan::{NodeGroup, ZoneId};
+use sim_eks::plan::{NodeGroup, ZoneId, workloads_with_full_name};
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// Chooses the cause of a finding from those of its runs: the most frequent one that is more than a symptom.
 pub(crate) fn usual_cause<'i>(causes: impl Iterator<Item = &'i WeaknessId>) -> Option<&'i WeaknessId> {
@@ -96,7 +95,7 @@ pub(crate) fn name_by_configuration(impact: &mut Impact, disruption: Disruption,
         return;
     }
     let floors =
-        SortedMap::from_iter(if is_in_quiet_hour { scenarios::internal::replica_floors(model) } else { Vec::new() });
+        SortedMap::from_iter(if is_in_quiet_hour { scenarios::quiet_hour::replica_floors(model) } else { Vec::new() });
     let configuration = Configuration {
         confining_group: match (scope, Confinement::of(&impact.root, cluster)) {
             (Scope::Zone, Some(Confinement { group, zone: Some(only) })) if zone == Some(only) => {

@@ -2,10 +2,8 @@
 
 use reports::StudyResult;
 
-/// A phase of a study. Not part of the API.
-#[doc(hidden)]
+/// A phase of a study.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Phase {
     /// The pods are placed on nodes, to find out which incidents need a run.
     PlacingPods,
@@ -15,13 +13,6 @@ pub enum Phase {
         done: u32,
         planned: u32,
     },
-    /// Never reported, like the next two. They stay for the programs that match them.
-    SearchingFixes {
-        number: usize,
-        count: usize,
-    },
-    SearchingDropFixes,
-    SearchingQuestions,
     /// The incidents that a number of fixes can reach are simulated with them.
     ConfirmingFixes {
         changes: usize,
@@ -43,8 +34,7 @@ pub enum Phase {
     WritingReport,
 }
 
-/// The callbacks through which a caller follows a study. Not part of the API.
-#[doc(hidden)]
+/// The callbacks through which a caller follows a study.
 #[derive(Clone, Copy)]
 pub struct Observer<'a> {
     /// Called at the start of each phase, and after each run of [`Phase::Simulating`].

@@ -4,8 +4,8 @@
 //! other nodes have addresses to spare. Those pods stay in ContainerCreating, and no autoscaler adds a node for them.
 
 use sim_eks::Model;
-use sim_eks::internal::PoolSettings;
 use sim_eks::plan::{NodeGroup, Offering};
+use sim_eks::preflight::PoolSettings;
 
 /// The change that lowers the `maxPods` of a node group or NodePool to the number of pods that can get an IP address.
 pub(crate) struct LowerPodLimit {

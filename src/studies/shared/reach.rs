@@ -5,11 +5,12 @@
 
 use super::scarcity::{Pressure, pressure};
 use crate::studies::shared::cluster_incidents::{Event, Incident, Scope};
-use scenarios::internal::{EditEffect, EditedObject, replica_floors};
+use scenarios::quiet_hour::replica_floors;
+use scenarios::{EditEffect, EditedObject};
 use sim_eks::Model;
-use sim_eks::internal::RequestPaths;
+use sim_eks::model::RequestPaths;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 #[derive(Clone, Default)]
 pub(crate) struct Reach {
@@ -99,7 +100,7 @@ impl Reach {
             return false;
         }
         if let Scope::Drain(group) = incident.scope
-            && !sim_eks::fitting_groups(model)
+            && !sim_eks::preflight::fitting_groups(model)
                 .iter()
                 .enumerate()
                 .any(|(at, groups)| groups.contains(&group) && is_edited(at))

@@ -30,11 +30,10 @@ mod zone_spread;
 pub(crate) use batch_work::Evictor;
 pub(crate) use choice::own_remedies;
 pub(crate) use demand::PeakDemand;
-pub(crate) use margins::proposals_for_margins;
-pub(crate) use margins::remedy_for_margin;
+pub(crate) use margins::{proposals_for_margins, remedy_for_margin};
 pub(crate) use platform_practice::{assumed_requests, careful_settings};
 pub(crate) use proposal::{Effort, Proposal, raise_counts};
-pub(crate) use reports::internal::answer::format_names;
+pub(crate) use reports::results::short_answer::format_names;
 pub(crate) use scenario_queries::{can_lose_nodes, has_node_drains, possible_causes};
 pub(crate) use target::Target;
 pub(crate) use zone_redundancy::quorums_in_too_few_zones;
@@ -43,8 +42,7 @@ use super::settings::quote_path_segment;
 pub(crate) use proposal::EditedObject;
 use proposal::{Caution, Edit};
 use reports::diagnosis::Cause;
-use reports::internal::causes::RemedyId;
-use sim_eks::Model;
+use reports::diagnosis::cause::RemedyId;
 
 /// One change to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -245,7 +243,8 @@ pub(crate) fn proposals(target: &Target<'_>) -> Vec<Proposal> {
 ///
 /// Applying a returned remedy can fail. For example, the remedy may change a Deployment that the scenario file does not
 /// list.
-pub fn remedies_for(model: &Model) -> Vec<Remedy> {
+#[cfg(test)]
+pub fn remedies_for(model: &sim_eks::Model) -> Vec<Remedy> {
     let demand = PeakDemand::estimate(model);
     let mut remedies: Vec<Remedy> = Vec::new();
     for cause in possible_causes(model) {
@@ -268,7 +267,7 @@ fn format_list_value<T: AsRef<str>>(texts: impl IntoIterator<Item = T>) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use reports::internal::causes::CAUSES;
+    use reports::diagnosis::cause::CAUSES;
 
     #[test]
     fn every_remedy_has_a_one_sentence_drawback() {

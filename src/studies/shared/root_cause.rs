@@ -1,7 +1,7 @@
 //! The setting that makes a service vulnerable, and the identity of the weakness that it is.
 
+use reports::diagnosis::autoscaler_tags::MissingTag;
 use reports::diagnosis::{Cause, Part, Subject};
-use reports::internal::MissingTag;
 use sim_eks::spec::ServiceGraph;
 
 /// The identity of a weakness.

@@ -3,7 +3,7 @@
 use sim_eks::Model;
 use sim_eks::plan::{NodeGroup, ZoneId};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The fraction of the capacity beyond which pods may not fit, because what is free is split among nodes. Assumed.
 const USABLE_FRACTION: f64 = 0.75;
@@ -32,7 +32,9 @@ impl Demand {
 /// The Jobs of one CronJob share an entry.
 fn demands(model: &Model) -> SortedMap<String, Demand> {
     let mut demands = SortedMap::new();
-    for (index, (planned, groups)) in model.deployments.iter().zip(sim_eks::fitting_groups(model)).enumerate() {
+    for (index, (planned, groups)) in
+        model.deployments.iter().zip(sim_eks::preflight::fitting_groups(model)).enumerate()
+    {
         let pods = f64::from(planned.control.job.as_ref().map_or(planned.replicas, |job| job.parallelism));
         let amounts = [planned.requests.milli_cpu, planned.requests.memory_mib, 1].map(|each| each as f64 * pods);
         let has_quota = model.objects.resource_quotas.iter().any(|quota| quota.namespace == planned.namespace);

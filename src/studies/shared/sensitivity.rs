@@ -5,7 +5,7 @@
 //! simulated events and requests instead of wall-clock time, so the result is the same on every machine.
 //!
 //! The ranges are defined in `scenarios::assumptions`. [`relevance`] selects the assumptions to test, [`reruns`]
-//! repeats the runs with changed values, and `reports::sensitivity` writes the `check` lines of the summary.
+//! repeats the runs with changed values, and `reports::diagnosis::sensitivity` writes the `check` lines of the summary.
 //!
 //! Events that the simulator skips as an optimization still count as work. The budget therefore allows about the same
 //! reruns whether or not those optimizations are enabled.
@@ -27,14 +27,14 @@ use super::Source;
 use crate::runs::trial::is_external_client_metric;
 use crate::{Report, RunOptions, StoppingRule};
 use reports::diagnosis::Diagnosis;
-use reports::internal::judge_deciding;
-use reports::sensitivity::{Sensitivity, TestedAssumption, TestedEnd};
+use reports::diagnosis::sensitivity::{Sensitivity, TestedAssumption, TestedEnd};
+use reports::diagnosis::verdict::judge_deciding;
 use reports::{Judgement, Verdict, VerdictStatus};
 use reruns::{RangeEndTest, RerunScheduler};
 use scenarios::assumptions::{AppliedAssumption, Direction, Mechanism};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Findings, StudyError};
 
 /// The maximum number of assumptions that the short check tests at both ends of their range.

@@ -1,6 +1,6 @@
 //! Formats `--set` arguments.
 
-use scenarios::internal::declared_name;
+use scenarios::scenario::node_pools::declared_name;
 use sim_eks::plan::NodeGroup;
 
 /// Returns the `--set` argument for a key of a node group.

@@ -3,10 +3,10 @@
 
 use super::{cluster_incidents, named_incident};
 use scenarios::assumptions::{self, AppliedAssumption};
-use scenarios::internal::{has_example_pods, settings_to_pin_example_pods};
 use scenarios::price_file::CustomPrices;
+use scenarios::scenario::example_pods::{has_example_pods, settings_to_pin_example_pods};
 use scenarios::{Extras, InputError, InputErrors, Request, SourceValue, size_of_group};
-use sim_eks::internal::NoteTopic;
+use sim_eks::spec::NoteTopic;
 use sim_eks::{Model, Plan};
 use std::path::Path;
 
@@ -49,14 +49,14 @@ impl Source<'_> {
     /// Returns all errors in the input.
     pub fn model_variation(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
         let load_without_variants = |sets: &[String]| match self.model(scenario, sets) {
-            Ok(model) => Ok(reports::internal::base_scenario(model)),
+            Ok(model) => Ok(reports::diagnosis::scope::base_scenario(model)),
             // A setting can be valid for the base scenario but invalid for one of its variants, so retry without the
             // variants.
             Err(errors) => {
                 let mut model =
                     self.model(scenario, &[sets, &["variants=null".to_owned()]].concat()).map_err(|_| errors)?;
                 if let Ok(whole) = self.model(scenario, &[]) {
-                    model.plan.notes.extend(reports::internal::unjudged_variant_notes(&whole));
+                    model.plan.notes.extend(reports::diagnosis::scope::unjudged_variant_notes(&whole));
                 }
                 Ok(model)
             }
@@ -76,22 +76,18 @@ impl Source<'_> {
         }
     }
 
-    /// Returns the scenario that has the file or the built-in text for `name`, which may be that of an incident. Not part
-    /// of the API.
-    #[doc(hidden)]
-    pub fn scenario_behind(name: &str) -> &str {
-        let is_incident = named_incident::is_incident(name)
-            && scenarios::internal::find_built_in(name).is_none()
-            && !Path::new(name).is_file();
+    /// Returns the scenario that has the file or the built-in text for `name`, which may be that of an incident.
+    pub(crate) fn scenario_behind(name: &str) -> &str {
+        let is_incident =
+            named_incident::is_incident(name) && scenarios::find_built_in(name).is_none() && !Path::new(name).is_file();
         if is_incident { cluster_incidents::SCENARIO } else { name }
     }
 
-    /// Returns the settings that turn [`Source::scenario_behind`] into `name`. Not part of the API.
+    /// Returns the settings that turn [`Source::scenario_behind`] into `name`.
     ///
     /// # Errors
     /// If the input is invalid, or the cluster does not have the incident.
-    #[doc(hidden)]
-    pub fn settings_behind(&self, name: &str) -> Result<Vec<String>, InputErrors> {
+    pub(crate) fn settings_behind(&self, name: &str) -> Result<Vec<String>, InputErrors> {
         let scenario = Source::scenario_behind(name);
         if scenario == name {
             return Ok(Vec::new());
@@ -101,7 +97,7 @@ impl Source<'_> {
         let at_rest = self.load_as_written(scenario, &[]).or_else(|errors| without_sets().map_err(|_| errors))?;
         let mut sets = named_incident::settings(name, &at_rest)
             .map_err(|problem| InputError::new(Path::new(name), 0, "", problem))?;
-        sets.extend(scenarios::internal::leaves_few_pods(&at_rest).then(|| "load_at=peak-and-quiet".to_owned()));
+        sets.extend(scenarios::quiet_hour::leaves_few_pods(&at_rest).then(|| "load_at=peak-and-quiet".to_owned()));
         Ok(sets)
     }
 
@@ -127,7 +123,7 @@ impl Source<'_> {
     }
 
     /// Returns the values in the user's files that set a node group's size and instance type, each with its location.
-    pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<SourceValue> {
+    pub(crate) fn size_of_group(&self, scenario: &str, group: &str) -> Vec<SourceValue> {
         let scenario = Source::scenario_behind(scenario);
         size_of_group(&Request { scenario, cluster: self.cluster, sets: &[], still: false }, self.extras, group)
     }

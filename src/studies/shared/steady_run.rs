@@ -5,7 +5,8 @@ use super::survivors::{remove_pods_of_a_zone, zone_count};
 use crate::runs::Runner;
 use crate::runs::trial::Task;
 use reports::{Cell, Column};
-use scenarios::internal::{RequestLoad, hpa_bounds, start_at_peak};
+use scenarios::growth::{RequestLoad, hpa_bounds};
+use scenarios::start_at_peak;
 use sim_eks::Model;
 use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;
@@ -43,7 +44,7 @@ pub(crate) fn miss_of_survivors(model: &Model, runner: &Runner<'_>) -> Result<Op
 pub(crate) fn steady_at_peak(scenario: &Model) -> Model {
     let mut model = scenario.clone();
     remove_incidents(&mut model);
-    scenarios::internal::reduce_api_load(&mut model);
+    scenarios::scenario::api_load::reduce_api_load(&mut model);
     (model.plan.warm_up, model.plan.duration) = (WARM_UP, DURATION);
     start_at_peak(&mut model);
     // The run needs no price.

@@ -4,11 +4,13 @@
 //! that survive in a steady run. The zone that is lost is the one with the most, and its pods are not replaced, because
 //! Kubernetes waits five minutes before it does so.
 
-use scenarios::internal::{GrowingWorkloads, RequestLoad, WorkloadGrowth, hpa_bounds, is_add_on};
+use scenarios::add_ons::is_add_on;
+use scenarios::growth::{GrowingWorkloads, RequestLoad, WorkloadGrowth, hpa_bounds};
+use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
+use sim_eks::preflight::Capacity;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_eks::{Capacity, Model};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Returns the number of zones of the cluster.
 pub(crate) fn zone_count(model: &Model) -> u32 {
@@ -78,7 +80,7 @@ pub(crate) fn remove_pods_of_a_zone(model: &mut Model) {
 /// other zones. A group for one zone is only removed if its pods can run in another.
 pub(crate) fn remove_nodes_of_a_zone(model: &mut Model) {
     let groups = model.cluster.node_groups.clone();
-    let fitting = sim_eks::fitting_groups(model);
+    let fitting = sim_eks::preflight::fitting_groups(model);
     let is_dispensable = |index: usize| {
         let [zone] = groups[index].zones[..] else { return false };
         let is_elsewhere = |other: &usize| groups[*other].zones.iter().any(|it| *it != zone);

@@ -1,8 +1,10 @@
 //! The sentences of an answer that say which incidents a study has simulated.
 
-use reports::internal::answer::{Entry, Topic, uncapitalized};
+use reports::answer::Entry;
+use reports::results::sentence_format::uncapitalized;
+use reports::results::short_answer::Topic;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::spec::Spec;
 
 const LISTED_MAX: usize = 16;

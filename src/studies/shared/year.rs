@@ -6,14 +6,13 @@ pub use routine::ROUTINE_CHANGES;
 pub(crate) use routine::{NODE_EXPIRY, NODE_UPGRADE, is_added_routine, is_routine, is_self_managed};
 
 use crate::runs::trial::Trial;
+use scenarios::add_ons::is_add_on;
 use scenarios::applications;
-use scenarios::internal::is_add_on;
-use sim_eks::internal::instances;
 use sim_eks::quantity::show_duration;
+use sim_eks::run::instances;
 use sim_eks::spec::ServiceGraph;
 use sim_eks::{Model, Plan, Run};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SimDuration, SortedSet};
 use sim_study::ReplicableModel;
 use sim_study::years::{MINUTES_OF_A_YEAR, Rate, overlaps};
 use std::sync::Arc;

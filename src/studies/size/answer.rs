@@ -4,7 +4,8 @@
 use super::output::format_usd;
 use super::search::{CandidateState, SearchState};
 use crate::studies::shared::tested::describe_scenario;
-use reports::internal::answer::{Answer, Entry, Place, Table, TableRow, Topic};
+use reports::answer::{Answer, Entry};
+use reports::results::short_answer::{Place, Table, TableRow, Topic};
 use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use sim_study::Unit;
 

@@ -8,11 +8,12 @@ use super::groups::{is_autoscaled, max_autoscaled_size};
 use super::ip_addresses::{POD_IP_ADDRESSES_LABEL, cap_pod_slots_at_ip_addresses, format_address_count};
 use super::peak_load::raise_needs_to_peak_usage;
 use super::rejection_reason::{Rejection, RejectionReason, Resource, format_name_list};
+use sim_eks::Model;
 use sim_eks::plan::ZoneId;
+use sim_eks::preflight::{Capacity, PodKind};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_eks::{Capacity, Model, PodKind};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// If more than this many pods of a workload fit on one node, fragmentation is ignored and only their total requests
 /// are checked.

@@ -5,7 +5,7 @@ use super::groups::{format_instance_types, is_autoscaled};
 use crate::studies::shared::Source;
 use crate::studies::shared::settings::node_group_setting;
 use scenarios::SourceValue;
-use scenarios::internal::declared_name;
+use scenarios::scenario::node_pools::declared_name;
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use std::sync::Arc;

@@ -11,8 +11,7 @@ const AUDITED_SIZES_MAX: usize = 4;
 /// The ratio and the seconds by which an outage must grow to count as worse. Less can be chance. Both are assumptions.
 const WORSE_OUTAGE: (f64, f64) = (2.0, 600.0);
 
-/// What the confirmation needs to know of a weakness that decides an audit. Not part of the API.
-#[doc(hidden)]
+/// What the confirmation needs to know of a weakness that decides an audit.
 pub struct DecidingWeakness {
     pub name: String,
     pub title: String,

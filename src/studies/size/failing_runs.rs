@@ -9,9 +9,8 @@ use crate::runs::trial::{FailureLimit, Task, Trial, is_external_client_metric, r
 use reports::Column;
 use reports::diagnosis::Diagnosis;
 use sim_eks::Model;
-use sim_kernel::internal::SortedSet;
-use sim_study::internal::{FAILING_FRACTION_MAX, is_frequent};
-use sim_study::{Objective, share};
+use sim_kernel::SortedSet;
+use sim_study::{FAILING_FRACTION_MAX, Objective, is_frequent, share};
 
 /// The runs in which a size misses a target. A run fails if it misses a target with the fault in any zone.
 pub(super) struct FailingRuns<'t> {

@@ -1,10 +1,11 @@
 //! Selects the node groups whose size is to be chosen, and finds the per-zone groups that must get the same size.
 
 use super::SizingError;
+use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
+use sim_eks::preflight::Capacity;
 use sim_eks::spec::Spec;
-use sim_eks::{Capacity, Model};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The indices of node groups that always get the same number of nodes: a single group, or identical groups in
 /// different zones.

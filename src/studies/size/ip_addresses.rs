@@ -3,8 +3,9 @@
 use super::config_edits::ConfigEdits;
 use crate::studies::shared::pod_limit::{LowerPodLimit, usable_pod_slots};
 use crate::studies::shared::settings::quote_path_segment;
+use sim_eks::Model;
+use sim_eks::preflight::Capacity;
 use sim_eks::record::NodeGroupUse;
-use sim_eks::{Capacity, Model};
 
 /// The name that messages use for a node's pod capacity if IP addresses limit it, and not `maxPods`.
 pub(super) const POD_IP_ADDRESSES_LABEL: &str = "pod IP addresses";
@@ -51,8 +52,9 @@ pub(super) fn changes_to_lower_pod_limits(
     for group in groups.iter().map(|index| &model.cluster.node_groups[*index]) {
         let Some(LowerPodLimit { value, keys }) = LowerPodLimit::of(model, group) else { continue };
         let list = if group.pool.is_some() { "node_pools" } else { "cluster.node_groups" };
-        let to_set =
-            |key: &String| format!("{list}.{}.{key}", quote_path_segment(scenarios::internal::declared_name(group)));
+        let to_set = |key: &String| {
+            format!("{list}.{}.{key}", quote_path_segment(scenarios::scenario::node_pools::declared_name(group)))
+        };
         let sets = Vec::from_iter(keys.iter().map(to_set));
         if !sets.is_empty() && is_valid(&sets) {
             changes.sets.extend(sets);

@@ -7,7 +7,7 @@ use super::rejection_reason::{Resource, format_name_list};
 use super::size_sequence::peak_replicas;
 use crate::studies::shared::Source;
 use crate::studies::shared::settings::quote_path_segment;
-use scenarios::internal::is_application;
+use scenarios::audience::is_application;
 use scenarios::{Request, place_of_pool_key};
 use sim_eks::spec::Spec;
 

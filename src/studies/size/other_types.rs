@@ -5,11 +5,13 @@ use super::groups::EquallySizedGroups;
 use super::size_sequence::has_zone_failure;
 use crate::studies::shared::survivors::zone_count;
 use reports::Cell;
-use reports::internal::answer::{Entry, Label, Place};
+use reports::answer::Entry;
+use reports::results::short_answer::Place;
+use reports::results::study_result::label::Label;
 use scenarios::catalogue::{InstanceType, instance_type, instance_types};
 use serde_json::{Value, json};
 use sim_eks::Model;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Findings;
 
 /// The share of the monthly cost that another type must save.

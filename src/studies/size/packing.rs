@@ -4,9 +4,9 @@
 
 use super::capacity_check::CapacityCheck;
 use super::groups::{EquallySizedGroups, is_autoscaled};
-use sim_eks::internal::Packing;
 use sim_eks::plan::ZoneId;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_eks::preflight::Packing;
+use sim_kernel::{CompactSort, SortedSet};
 use std::cmp::Reverse;
 
 /// The maximum total number of nodes in a candidate cluster size.

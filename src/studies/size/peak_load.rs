@@ -3,13 +3,14 @@
 
 use super::rejection_reason::{Resource, format_name_list};
 use crate::studies::shared::Growth;
-use reports::internal::answer::Label;
+use reports::results::study_result::label::Label;
 use reports::{StudyResult, significant};
 use scenarios::measured::{PodUsage, peak_usage_per_pod};
 use serde_json::json;
+use sim_eks::Model;
 use sim_eks::objects::{MeasuredLoad, MeasuredWorkload};
-use sim_eks::{Capacity, Model};
-use sim_kernel::internal::CompactSort;
+use sim_eks::preflight::Capacity;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 
 /// The load on a model whose traffic and resource usage have been raised to their measured peaks.

@@ -1,6 +1,6 @@
 //! The reason why a cluster size is too small, and the formatting of resource amounts for that reason.
 
-pub(super) use reports::internal::answer::format_names as format_name_list;
+pub(super) use reports::results::short_answer::format_names as format_name_list;
 use sim_eks::quantity::counted;
 
 /// A node resource, in the order of the scheduler's resource vector.

@@ -10,7 +10,7 @@ use crate::studies::shared::request_targets::is_latency;
 use crate::studies::shared::settings::workload_setting;
 use crate::studies::shared::steady_run::{first_miss, steady_at_peak};
 use crate::studies::shared::survivors::{left_of, zone_count, zones_of_workloads};
-use scenarios::internal::{GrowingWorkloads, RequestLoad};
+use scenarios::growth::{GrowingWorkloads, RequestLoad};
 use sim_eks::Model;
 use sim_study::StudyError;
 

@@ -7,19 +7,17 @@ use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};
 use crate::runs::trial::{Outage, Outcomes, ServiceOutcome, Trial};
-use reports::blast_radius::{BlastRadius, ServiceResult};
+use reports::diagnosis::blast_radius::{BlastRadius, ServiceResult};
+use reports::diagnosis::verdict::limits::judged_metric;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use reports::internal::{chance_of_outage, judged_metric};
 use reports::{Cell, Column};
 use sim_eks::Model;
-use sim_eks::internal::DownReasonKind;
 use sim_eks::objects::{MeasuredLoad, ServiceLimits};
 use sim_eks::quantity::counted;
-use sim_eks::record::{SERVICES_OVER_LIMIT, UnschedulablePods, unit_of};
+use sim_eks::record::{DownReasonKind, SERVICES_OVER_LIMIT, UnschedulablePods, unit_of};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{CompactSort, SortedMap};
-use sim_study::internal::{is_frequent, may_hide_miss};
-use sim_study::{Findings, Objective, Unit, VerdictStatus};
+use sim_kernel::{CompactSort, SortedMap};
+use sim_study::{Findings, Objective, Unit, VerdictStatus, is_frequent, may_hide_miss};
 
 /// The minimum fraction of a metric's degradation that a diagnosed cause must account for to be the reason for
 /// rejecting a cluster size. A cause of waiting for node capacity must also occur in more than this fraction of the
@@ -481,7 +479,7 @@ pub(super) fn has_equal_runs_per_zone(trial: &Trial) -> bool {
 
 /// Returns whether more replicated services go down, or more services exceed their limit, than in `other`.
 pub(super) fn has_more_outages(trial: &Trial, other: &Trial) -> bool {
-    let over_limit = |trial: &Trial| trial.outcomes.over_limit().map(chance_of_outage).sum::<f64>();
+    let over_limit = |trial: &Trial| trial.outcomes.over_limit().map(ServiceResult::chance).sum::<f64>();
     let replicated = |trial: &Trial| outages_per_run(trial, &avoidable_outages(trial));
     over_limit(trial) > over_limit(other) || replicated(trial) > replicated(other)
 }
@@ -513,7 +511,7 @@ pub(super) fn is_clearly_worse(trial: &Trial, other: &Trial) -> bool {
 /// One objective covers all limits, so a service that no size can help would otherwise hide the others.
 pub(super) fn rejection_reason_for_limits(trial: &Trial, largest: &Trial) -> Option<RejectionReason> {
     let service = trial.outcomes.over_limit().find(|service| {
-        is_frequent(chance_of_outage(service)) && largest.outcomes.over_limit().all(|other| other.name != service.name)
+        is_frequent(service.chance()) && largest.outcomes.over_limit().all(|other| other.name != service.name)
     })?;
     let downtime = reports::show_value(Unit::Seconds, service.downtime_s);
     let text = match service.describe_time_lost() {

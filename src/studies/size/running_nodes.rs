@@ -14,7 +14,7 @@ use sim_eks::plan::NodeGroup;
 use sim_eks::quantity::counted;
 use sim_eks::record::NodeGroupUse;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 use sim_study::Unit;
 
 /// The nodes that ran in the simulation of one candidate size.

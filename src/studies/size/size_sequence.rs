@@ -12,7 +12,7 @@ use super::packing::{NODES_MAX, Packer, PackingRequirements};
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
 use sim_eks::spec::{Spec, StepSpec};
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 
 /// A cluster size: the number of nodes in each node group, indexed like `cluster.node_groups`.
 pub(super) type NodeCounts = Vec<u32>;

@@ -12,8 +12,9 @@ use super::replicas::{KnownLoads, WorkloadChange};
 use super::run_analysis::results_by_zone;
 use super::search::{ChosenSize, Question, ReplicaAdvice, Replicas, SearchResult, SizeSearch};
 use super::{groups, smaller_requests, usage_objectives};
-use crate::runs::Runner;
+use crate::RunOptions;
 use crate::runs::trial::Trial;
+use crate::runs::{PlannedRuns, Runner};
 use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
 use crate::studies::shared::missing_requests::MissingRequests;
@@ -22,11 +23,11 @@ use crate::studies::shared::{
     AssumptionCheck, Baseline, Depth, FitCheck, Growth, GrowthError, Source, dependency_load,
 };
 use crate::studies::{StudyDefinition, StudyResult};
-use crate::{PlannedRuns, RunOptions};
 use candidates::CandidateBuilder;
-use reports::internal::answer::{Label, Place};
+use reports::results::short_answer::Place;
+use reports::results::study_result::label::Label;
 use scenarios::InputErrors;
-use scenarios::internal::is_application;
+use scenarios::audience::is_application;
 use scenarios::measured::AT_PEAK;
 use sim_eks::Model;
 use sim_eks::quantity::counted;
@@ -116,7 +117,7 @@ impl<'a> Sizing<'a> {
     /// [`SizingError`] if the input is invalid, the growth cannot be applied, or the options do not apply to the
     /// cluster.
     pub fn new(source: Source<'a>, scenario: &'a str, options: &SizingOptions) -> Result<Self, SizingError> {
-        let current = Arc::new(reports::internal::base_scenario(source.model(scenario, &[])?));
+        let current = Arc::new(reports::diagnosis::scope::base_scenario(source.model(scenario, &[])?));
         validate_scenario(&current, scenario)?;
         let measured = &current.objects.measured;
         let at_peak = (!measured.workloads.is_empty() && measured.load.is_none()).then(|| AT_PEAK.to_owned());
@@ -196,8 +197,7 @@ impl<'a> Sizing<'a> {
         })
     }
 
-    /// Rejects a smaller size for which `audit` names a new weakness. Not part of the API.
-    #[doc(hidden)]
+    /// Rejects a smaller size for which `audit` names a new weakness.
     #[must_use]
     pub fn with_audit(self, audit: AuditFn) -> Self {
         Sizing { audit: Some(audit), ..self }
@@ -265,11 +265,7 @@ impl StudyDefinition for Sizing<'_> {
         self.search.planned_runs(options)
     }
 
-    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        self.answer_observed(options, Observer::NONE)
-    }
-
-    fn answer_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+    fn answer(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
         observer.start(Phase::TestingReplicas);
         match self.with_enough_replicas(options)? {
             Some((larger, text)) => larger.answer_with(Replicas::Raised(&text), options, observer),

@@ -3,8 +3,9 @@
 use super::rejection_reason::format_name_list;
 use super::replicas::WorkloadChange;
 use crate::studies::shared::settings::workload_setting;
-use scenarios::internal::{is_application, show_cpu};
+use scenarios::audience::is_application;
 use scenarios::measured::peak_usage_per_pod;
+use scenarios::quantity::show_cpu;
 use sim_eks::Model;
 use sim_eks::spec::Spec;
 

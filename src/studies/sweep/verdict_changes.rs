@@ -2,11 +2,13 @@
 //! verdict. `result.json` lists these verdict changes under `cliffs`.
 
 use super::{Series, SweepPoint};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, format_names};
-use reports::internal::{Judged, judge_study};
+use reports::answer::{Answer, Entry};
+use reports::diagnosis::judge::{Judged, judge_study};
+use reports::results::short_answer::{NextStep, Topic, format_names};
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Row};
 use serde_json::{Value, json};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Unit, VerdictStatus};
 
 /// The maximum number of changed metrics that the summary lists for a verdict change.
@@ -214,7 +216,11 @@ fn explain_miss(SweepPoint { row, verdict, .. }: &SweepPoint) -> Option<Entry> {
     let why = row.why.as_ref().filter(|_| row.outcome == *verdict && *verdict == Some(VerdictStatus::Missed))?;
     Some(
         Label::Why
-            .entry(format!("with {}, {} is missed: {why}", row.name, reports::internal::name_missed_target(row)))
+            .entry(format!(
+                "with {}, {} is missed: {why}",
+                row.name,
+                reports::answer::alternatives::name_missed_target(row)
+            ))
             .in_full(format!("{} misses: {why}", row.name)),
     )
 }

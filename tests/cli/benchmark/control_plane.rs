@@ -6,7 +6,7 @@ use serde_json::Value;
 #[test]
 #[ignore = "slow"]
 fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (code, out, errors) = dir.run("benchmark --suite control-plane --format json --out out");
     assert_eq!(code, 0, "{errors}");
     assert!(dir.read("out/report.html").matches("<svg").count() >= 4, "each load has a chart");

@@ -11,7 +11,7 @@ use sim_eks::spec::{Spec, StepSpec};
 use std::path::PathBuf;
 
 fn architecture(name: &str) -> PathBuf {
-    format!("{}/scenarios/architectures/{name}.toml", env!("CARGO_MANIFEST_DIR")).into()
+    format!("{}/scenarios/architectures/{name}.toml", crate::support::project().display()).into()
 }
 
 fn model(scenario: &str, on: &str, sets: &[String]) -> Model {
@@ -43,7 +43,7 @@ fn only_a_case_whose_failed_requests_vary_widely_gets_more_replications() {
 #[test]
 #[ignore = "slow"]
 fn one_node_loses_a_zone_outage_and_a_copy_does_not_differ() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     dir.write("twin.toml", &std::fs::read_to_string(architecture("three-zones")).unwrap());
     let result = run_study(&dir, "benchmark three-zones twin.toml auto-mode two-zones --replications 6 --out card");
     let [down, recovery] = ["time down", "recovery time"].map(|it| samples(&result, "suite-1/zone-lost", it));

@@ -8,8 +8,10 @@ use serde_json::Value;
 const SINGLE_REPLICA: &str = "[[deployments]]\nname = \"web\"\nreplicas = 1\ncpu = \"100m\"\nmemory = \"128Mi\"\n";
 
 fn dir_with(architecture: &str, workloads: &str) -> TestDir {
-    let (dir, path) =
-        (TestDir::new(), format!("{}/scenarios/architectures/{architecture}.toml", env!("CARGO_MANIFEST_DIR")));
+    let (dir, path) = (
+        TestDir::new(),
+        format!("{}/scenarios/architectures/{architecture}.toml", crate::support::project().display()),
+    );
     dir.write("it.toml", &(std::fs::read_to_string(path).unwrap() + workloads));
     dir
 }

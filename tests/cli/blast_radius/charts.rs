@@ -45,7 +45,7 @@ fn outage_bars_list_the_worst_services_first_and_count_the_rest() {
 #[ignore = "slow"]
 fn recovery_stages_sum_to_the_recovery_time_without_a_recovery_objective() {
     let steps = format!("{ZONE_A_POWER_LOSS}[objectives]\n\"api.availability\" = \">= 50%\"\n");
-    let dir = scenario_dir(&steps, &[deployment("web", "web", 3, "")]);
+    let dir = scenario_dir(&steps, &[deployment("web", "web", 3, "")]).with_pages();
     let (_, _, errors) = dir.run("run s.toml -f app.json --replications 2 --sensitivity off --out out");
     let report = Report::from_json(&dir.read("out/record.json")).expect(&errors);
     let chart = chart_aria_label(&report, "recovery-stages").expect("a waterfall");

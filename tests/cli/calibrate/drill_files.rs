@@ -2,7 +2,7 @@
 
 use crate::support::TestDir;
 use serde_json::{Value, json};
-use sim_eks::internal::{History, Occurrence, Transition};
+use sim_eks::recorder::{History, Occurrence, Transition};
 use std::collections::BTreeSet;
 
 /// Formats the seconds since the start of a run, which starts at noon. Like Kubernetes, it rounds down.

@@ -3,7 +3,7 @@
 use super::*;
 use crate::sweeps::sweep_length;
 
-const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real-software/api-overload");
+const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/real-software/api-overload");
 const HEADROOM: &str = "headroom --set replications=1 -f in.json -f cluster.yaml";
 
 /// Returns a scrape of a server after `minutes`, with `counts` of requests by their labels.

@@ -2,7 +2,7 @@
 
 use crate::support::{TestDir, data};
 use serde_json::Value;
-use sim_eks::internal::{DiagnosticKind, Effect};
+use sim_eks::objects::{DiagnosticKind, Effect};
 
 pub(super) const BASE: &str = "-f cluster.yaml -f web.yaml";
 const GROUP: &str = "nodegroup: {nodegroupName: general, scalingConfig: {minSize: 3, desiredSize: 6, maxSize: 6}}";

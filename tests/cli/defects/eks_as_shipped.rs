@@ -3,8 +3,7 @@
 use super::conditions::reasons;
 use super::diagnostics::{BASE, healthy_cluster, input, run, stored, verdict};
 use crate::short_summary::words;
-use crate::support::TestDir;
-use crate::support::data;
+use crate::support::{TestDir, data};
 
 const AUDIT: &str = "audit --no-fixes --replications 2 -f cluster.yaml -f web.yaml";
 

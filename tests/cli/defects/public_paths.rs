@@ -358,7 +358,7 @@ fn snapshot_keeps_where_the_data_of_a_volume_is() {
         let mut web = deployment();
         web["spec"]["template"]["spec"]["volumes"] =
             json!([{ "name": "data", "csi": { "driver": driver, "volumeAttributes": attributes } }]);
-        scenarios::internal::Redactor::default().redact_and_trim(&mut web);
+        scenarios::redact::Redactor::default().redact_and_trim(&mut web);
         assert!(!web.to_string().contains("private"), "{web}");
         account_of(&[&[web], &service_named("nfs", 1)[..]].concat()).1.pop().expect("the volume")
     };

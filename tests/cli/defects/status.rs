@@ -2,7 +2,7 @@
 
 use super::*;
 
-const RECORDING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kubernetes/states");
+const RECORDING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/kubernetes/states");
 
 /// Returns the status of a pod whose container has this state, and is not ready.
 fn unready(phase: &str, state: Value) -> Value {

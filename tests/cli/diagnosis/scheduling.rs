@@ -2,7 +2,6 @@
 
 use super::{assert_contains_all, run_for_headline};
 use crate::support::TestDir;
-use sim_eks::plan::{Amount, DisruptionBudget};
 
 const CLUSTER: &str = r#"
 duration = "12m"
@@ -89,26 +88,6 @@ objectives = { "workload.availability" = ">= 99%" }"#,
 }
 
 #[test]
-fn advice_loosens_a_shared_pdb_instead_of_adding_another() {
-    let dir = TestDir::new();
-    let workloads = r#"
-deployments = [{ name = "a", replicas = 2, labels = { app = "x" } }, { name = "b", replicas = 2, labels = { app = "x" } }]
-disruption_budgets = [{ name = "both", selector = { app = "x" }, min_available = "4" }]
-changes = [{ kind = "node_group.update", node_group = "general", at = "2m" }]"#;
-    dir.write(
-        "case.toml",
-        &format!("duration = '10m'\ncluster.node_groups = [{{ name = 'general', desired = 3 }}]{workloads}"),
-    );
-    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
-    let remedies = ekssim::studies::remedies_for(&scenario.load().expect("a valid scenario"));
-    let pdb_remedies: Vec<_> = remedies.iter().filter(|remedy| remedy.name.contains("PodDisruptionBudget")).collect();
-    let [looser] = pdb_remedies[..] else { panic!("{pdb_remedies:?}") };
-    let changed = looser.sets.iter().fold(scenario, |scenario, set| scenario.set(set)).load().expect("valid settings");
-    let limit = changed.objects.disruption_budgets[0].limit;
-    assert_eq!(limit, Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1))));
-}
-
-#[test]
 fn zonal_volume_stays_the_cause_if_another_pod_is_lost_after_the_zone_recovers() {
     let dir = TestDir::new();
     let scenario = r#"
@@ -152,30 +131,6 @@ objectives = { "workload.availability" = ">= 99%" }
 }
 
 #[test]
-fn advice_edits_entries_of_toleration_and_topology_spread_lists() {
-    let dir = TestDir::new();
-    let web = r#"
-[[deployments]]
-name = "web"
-replicas = 3
-timed_tolerations = [{ taint = "other", duration = "1h" }, { taint = "node.kubernetes.io/unreachable", duration = "1h" }]
-topology_spread = [{ topology_key = "topology.kubernetes.io/zone", min_domains = 3 }]
-"#;
-    dir.write("case.toml", &format!("{CLUSTER}{web}"));
-    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
-    let remedies = ekssim::studies::remedies_for(&scenario.load().expect("a valid scenario"));
-    let template_after = |name: &str| {
-        let remedy = remedies.iter().find(|remedy| remedy.name.starts_with(name)).expect("the remedy is offered");
-        let model = remedy.sets.iter().fold(scenario.clone(), |scenario, set| scenario.set(set)).load();
-        model.expect("valid settings").objects.workloads["default/web"].template.clone()
-    };
-    let tolerations = template_after("set tolerationSeconds").timed_tolerations;
-    assert_eq!(tolerations.iter().map(|timed| timed.duration.as_secs_f64()).collect::<Vec<_>>(), [3600.0, 30.0]);
-    assert!(template_after("set whenUnsatisfiable ScheduleAnyway").scheduling.topology_spread[0].schedule_anyway);
-    assert!(remedies.iter().all(|remedy| !remedy.name.starts_with("add a topology spread across zones for web")));
-}
-
-#[test]
 #[ignore = "slow"]
 fn zone_spread_constraint_is_diagnosed_in_every_syntax() {
     let host = r#"{ topology_key = "kubernetes.io/hostname", max_skew = 5 }"#;
@@ -196,7 +151,7 @@ fn unmodeled_ebs_csi_driver_is_highlighted_only_if_a_pod_mounts_a_volume() {
     // The HTML report has a list of things that the simulator does not model. The list starts with the entries that
     // affect this run.
     let is_relevant = |tables: &str| {
-        let dir = TestDir::new();
+        let dir = TestDir::new().with_pages();
         let cluster = r#"cluster.node_groups = [{ name = "general", desired = 3 }]"#;
         dir.write("case.toml", &format!("duration = \"1m\"\nwarm_up = \"0s\"\n{cluster}\n{tables}"));
         run_for_headline(&dir, "run case.toml --replications 1 --quiet --out out");

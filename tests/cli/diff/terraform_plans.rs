@@ -103,7 +103,7 @@ fn removing_two_of_three_nat_gateways_fails_and_names_them() {
         side.insert("aws_launch_template.nodes".to_owned(), json!({ "id": "lt-1", "user_data": secret }));
         side.insert("aws_iam_policy.nodes".to_owned(), json!({ "id": "policy", "policy": secret }));
     }
-    let dir = dir_with_terraform_plan(&before, &after, &[]);
+    let dir = dir_with_terraform_plan(&before, &after, &[]).with_pages();
     let mut command = dir.ekssim(
         "diff - -f web.toml --traffic web=1/s --scenario suite-2/zone-lost --replications 6 --format markdown --out out",
     );

@@ -281,7 +281,7 @@ fn a_growth_at_which_one_zone_may_fill_first_is_not_met() {
 #[test]
 #[ignore = "slow"]
 fn stated_traffic_is_charted_with_and_without_a_zone_and_today_has_one_price() {
-    let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 12");
+    let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 12").with_pages();
     for command in ["headroom", "size --nodes 3..4 --replications 2"] {
         let result = study(&dir, &format!("{command} -f cluster.toml --traffic web=5/s")).1;
         // The page leaves out a chart that shows no trend, but its file is written.

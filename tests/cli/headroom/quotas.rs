@@ -2,7 +2,7 @@
 
 use super::{assert_first_limit, cluster_dir, edited, headroom, limit, number};
 use crate::support::TestDir;
-use scenarios::internal::PlatformLimit;
+use scenarios::platform_limits::PlatformLimit;
 
 fn behind(balancer: &str, replicas: u32, more: &str) -> TestDir {
     let dir = cluster_dir(200, &format!("load_balancers = [{{ name = 'web', service = 'web', {balancer} }}]\n{more}"));

@@ -6,7 +6,7 @@ use crate::support::TestDir;
 use crate::sweeps::sweep_length;
 use serde_json::Value;
 
-const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real-software/api-load");
+const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/real-software/api-load");
 
 fn measurements() -> Vec<Value> {
     let text = std::fs::read_to_string(format!("{RECORDINGS}/measured.json")).expect("the measurements");

@@ -28,7 +28,7 @@ fn assert_has_both_warnings(what: &str, text: &str) {
 #[test]
 #[ignore = "slow"]
 fn every_study_command_prints_warnings_in_every_format() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     dir.write("mine.toml", CLUSTER);
     let short = "steady-state -f mine.toml --set duration=2m --replications 1";
     let no_incidents = ["zone-lost", "two-zones-lost", "zone-cut-off", "no-new-nodes"];

@@ -46,7 +46,7 @@ fn compare_lists_differences_in_kubernetes_objects() {
 
 #[test]
 fn report_leaves_the_record_that_it_reads_unchanged() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     // The unknown key imitates a record from another version of ekssim. The key would be lost if `ekssim report`
     // rewrote the record.
     let stored =

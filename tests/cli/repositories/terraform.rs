@@ -151,7 +151,7 @@ fn invalid_source_is_named_with_its_line_and_stops_no_command() {
 fn other_description_of_the_cluster_outranks_the_source() {
     let repository = Repository::with_source(&["."]);
     repository.write_in("infra", &[("dev.tfvars", "desired_size = 7\n"), ("prod.tfvars", "desired_size = 8\n")]);
-    let plan = format!("{}/tests/terraform/plans/managed.json.gz", env!("CARGO_MANIFEST_DIR"));
+    let plan = format!("{}/terraform/plans/managed.json.gz", env!("CARGO_MANIFEST_DIR"));
     assert_eq!(repository.desired_size(&format!(". -f {plan}")), "6");
     repository.0.write("cluster.yaml", &CLUSTER.replace("eu-west-1", "us-east-1"));
     repository.assert_prints("check .", &["other input describes the cluster"]);

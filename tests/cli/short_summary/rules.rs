@@ -38,7 +38,7 @@ fn cluster_with_public_services(count: usize, public: usize) -> TestDir {
              {NAMESPACE} }}\nspec: {{ type: {kind}, selector: {{ app: {name} }}, ports: [{{ port: 80 }}] }}\n"
         )
     };
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     dir.write("cluster.yaml", CLUSTER);
     dir.write("larger.yaml", &CLUSTER.replace("m5.large", "m5.xlarge"));
     dir.write("apps.yaml", &(0..count).map(service).collect::<Vec<_>>().join("---\n"));

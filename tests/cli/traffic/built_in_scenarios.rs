@@ -132,7 +132,7 @@ fn traffic_results_survive_cloning_a_run_disabling_metrics_and_shuffling_ties() 
 
 #[test]
 fn summary_explains_why_requests_failed() {
-    let dir = TestDir::new();
+    let dir = TestDir::new().with_pages();
     let (_, out, _) = dir.run("run rollout --replications 2 --out out");
     let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
     for expected in ["why: web has no preStop sleep", "Clients see HTTP 502", "web, ALB", "receives SIGTERM"] {

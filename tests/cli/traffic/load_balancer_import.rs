@@ -27,7 +27,8 @@ fn plan_with_service(annotations: &[&str], spec: &str, more: &str) -> Plan {
 
 #[test]
 fn service_gets_the_load_balancer_and_health_checks_of_its_controller() {
-    use {LoadBalancerKind::*, TargetType::*};
+    use LoadBalancerKind::*;
+    use TargetType::*;
     for (annotations, spec, expected) in [
         (&[][..], "", (Classic, Instance, 10, 6)),
         (&["backend-protocol: http", "healthcheck-interval: '20'"], "", (ClassicHttp, Instance, 20, 6)),

@@ -8,7 +8,7 @@ use crate::results::{Cell, Row, VerdictStatus};
 use sim_eks::Plan;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::record::{PUBLIC_DOWNTIME, PUBLIC_TIME_LOST, SERVICE_DOWNTIME};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Better, Estimate, Findings};
 
 /// Prices within this factor are about the same. The value is an assumption.

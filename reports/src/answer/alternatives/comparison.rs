@@ -2,27 +2,24 @@
 
 use super::choice::{Choice, Contender, gain_for_users, usd};
 use super::{COMPARED_METRICS_MAX, RESIZED, columns, metric_comparison_cells, row_with_differences};
-use crate::answer::accident;
 use crate::answer::headline::limits::describe_first_over_limit;
 use crate::answer::requests::audience::Side;
 use crate::answer::requests::comparison::add_request_tables;
-use crate::answer::{Answer, Entry};
+use crate::answer::{Answer, Entry, accident};
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::judge::Judged;
 use crate::diagnosis::scope::base_scenario;
 use crate::diagnosis::{Report, RunWarning, variants};
-use crate::results::Fix;
 use crate::results::comparison::Comparison;
 use crate::results::sentence_format::{capitalized, uncapitalized};
 use crate::results::short_answer::{NextStep, Topic, format_names};
 use crate::results::study_result::label::Label;
-use crate::results::{Cell, Column, Detail, Row, RunResults, StudyResult, VerdictStatus};
+use crate::results::{Cell, Column, Detail, Fix, Row, RunResults, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::record::LimitStatus;
-use sim_kernel::internal::CompactSort;
-use sim_study::Findings;
-use sim_study::{Unit, paired_among};
+use sim_kernel::CompactSort;
+use sim_study::{Findings, Unit, paired_among};
 
 /// The terminal shows the values of at most this many metrics that have no objective. Further metrics are listed by
 /// name only.
@@ -36,7 +33,6 @@ pub const UNCHANGED: &str = "as it is";
 
 impl Report {
     /// Removes the variants with their results, so that other runs can take their place.
-    #[doc(hidden)]
     pub fn clear_variants(&mut self) {
         self.document.plan = base_scenario(self.model()).plan;
         self.document.variants.clear();
@@ -47,7 +43,6 @@ impl Report {
     }
 
     /// Appends the base scenario of another run as a variant.
-    #[doc(hidden)]
     pub fn add_run_as_variant(&mut self, name: &str, other: &Report) {
         let model = base_scenario(other.model());
         self.document.plan.variants.push(sim_eks::plan::Variant { name: name.to_owned(), plan: model.plan });

@@ -2,7 +2,7 @@
 
 use crate::results::diagram::{Axis, Curve, Diagram, Dot, Scatter};
 use crate::results::{Column, Row};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Objective, Unit, VerdictStatus};
 
 /// The maximum number of table rows for which the chart labels every point. In a larger table, rows with `is_minor` set

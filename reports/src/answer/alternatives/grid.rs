@@ -1,7 +1,7 @@
 //! Arranges a sweep of several settings as a grid. The setting with the most values gives the lines.
 
 use crate::results::Row;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 pub(crate) struct SweepGrid {
     /// The setting of the lines, and those of the columns.

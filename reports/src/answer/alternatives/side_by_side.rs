@@ -17,10 +17,9 @@ use crate::results::short_answer::{Place, Table, TableRow, format_names};
 use crate::results::summary::find_estimate;
 use crate::results::text::{two_line_width, width, wrap};
 use crate::results::{Cell, Column, Detail, Difference, Row, StudyResult, VerdictStatus};
-use sim_eks::internal::HarmKind;
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_eks::record::{RunPhase, SERVICE_RECOVERY, SERVICES_OVER_LIMIT};
-use sim_kernel::internal::CompactSort;
+use sim_eks::record::{HarmKind, RunPhase, SERVICE_RECOVERY, SERVICES_OVER_LIMIT};
+use sim_kernel::CompactSort;
 use sim_study::Objective;
 
 /// The characters of a narrow terminal that the verdicts leave, and the gap before each column.

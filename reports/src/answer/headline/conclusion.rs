@@ -70,7 +70,7 @@ pub(crate) fn sentences(report: &Report, focus: &Focus<'_>) -> Vec<String> {
     if !report.variants.is_empty() && stated.is_none_or(|it| it.objective.variant.is_none()) {
         *first = format!("{}, {first}", variant_phrase(&report.plan.base));
     }
-    if report.spec().has_note(sim_eks::internal::NoteTopic::NoWorkloads) {
+    if report.spec().has_note(sim_eks::spec::NoteTopic::NoWorkloads) {
         *first = format!("for example pods only (your files have no workload), {first}");
     }
     if let Some(caveat) = warnings::broken_reference_caveat(report, focus.deciding_objective.map(|it| it.outcome)) {

@@ -12,7 +12,7 @@ use sim_eks::objects::Dependency;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, is_about_requests};
 use sim_eks::spec::StepSpec;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Estimate, Unit};
 
 /// The maximum number of dependencies that a sentence lists by name.

@@ -12,11 +12,12 @@ use crate::diagnosis::{Report, Verdict};
 use crate::results::numbers::without_interval;
 use crate::results::study_result::label::Label;
 use crate::results::{VariantFindings, VerdictStatus, sentence_format, summary};
-use sim_eks::internal::HarmKind;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, PUBLIC_DOWNTIME, PUBLIC_TIME_LOST, is_about_dependencies};
-use sim_kernel::internal::CompactSort;
+use sim_eks::record::{
+    DEPENDENCY_DOWNTIME, EventKind, HarmKind, PUBLIC_DOWNTIME, PUBLIC_TIME_LOST, is_about_dependencies,
+};
+use sim_kernel::CompactSort;
 use sim_study::{Better, Estimate, Findings, Objective, Unit};
 use std::collections::BTreeSet;
 

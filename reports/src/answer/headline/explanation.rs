@@ -12,7 +12,7 @@ use crate::results::{VerdictStatus, summary};
 use serde_json::Value;
 use sim_eks::Record;
 use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Estimate, Objective, Unit};
 use std::borrow::Cow;
 
@@ -42,7 +42,6 @@ impl Report {
     }
 
     /// Returns the causes of the harm that originates in one service or dependency.
-    #[doc(hidden)]
     pub fn diagnosis_of_service(&self, service: &str) -> Diagnosis {
         let experiment = Diagnosis::find(&self.diagnoses, SERVICES_OVER_LIMIT).and_then(|it| it.experiment.clone());
         Diagnosis { experiment, ..diagnosis_of_service(self.objects(), service, &self.diagnoses) }

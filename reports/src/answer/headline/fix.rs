@@ -7,7 +7,7 @@ use crate::results::numbers::{format_run_count, show};
 use crate::results::study_result::label::Label;
 use crate::results::summary::{count_with_noun, shell_quote};
 use crate::results::{Figure, Fix, RunResults, VerdictStatus};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::record::LOCKED_OUT_CLIENTS;
 use sim_study::Unit;
 
@@ -60,7 +60,7 @@ impl Fix {
 
     /// Describes the suggested change, its cost, its drawbacks and its effect on the objectives, without a final period. If no change
     /// helped, the text says how many changes were tried.
-    pub fn told(&self) -> String {
+    pub(crate) fn told(&self) -> String {
         match self {
             Fix::Found { change, usd_a_month, .. } => {
                 let is_missed = |figure: &Figure| figure.outcome == VerdictStatus::Missed;

@@ -8,7 +8,7 @@ use crate::diagnosis::{Judgement, Report, Verdict};
 use crate::results::numbers::without_interval;
 use crate::results::{VerdictStatus, summary};
 use sim_eks::record::is_about_requests;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Estimate, Findings};
 
 /// The subject of a scenario. It determines which table the short answer shows.

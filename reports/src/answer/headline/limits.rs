@@ -1,8 +1,7 @@
 //! The headline sentences for a scenario with service limits: the services over their limits, the other affected
 //! services, and the state of the Kubernetes API and of application requests.
 
-use crate::answer::Entry;
-use crate::answer::requests;
+use crate::answer::{Entry, requests};
 use crate::diagnosis::Report;
 use crate::diagnosis::blast_radius::{
     BlastRadius, LimitResults, ServiceFigures, ServiceResult, format_outage_duration,
@@ -12,7 +11,7 @@ use crate::results::numbers::{format_chance, format_longest_time, show};
 use crate::results::short_answer::format_names;
 use crate::results::study_result::label::Label;
 use crate::results::summary::{count_with_noun, find_estimate};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::record::{LOCKED_OUT_CLIENTS, LimitStatus};
 use sim_eks::spec::Spec;
 use sim_study::Unit;

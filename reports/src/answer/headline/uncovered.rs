@@ -3,8 +3,7 @@
 use crate::answer::requests::{NOTABLE_HARM_S, Requests, most_lost_by_traffic_s};
 use crate::diagnosis::Report;
 use crate::results::numbers::show;
-use sim_eks::internal::HarmKind;
-use sim_eks::record::is_about_service_graph;
+use sim_eks::record::{HarmKind, is_about_service_graph};
 use sim_study::Unit;
 
 /// The most harms that a headline names.

@@ -9,7 +9,7 @@ use crate::results::Cell;
 use crate::results::comparison::{Overlay, OverlayLine};
 use sim_eks::measures::requests::{RequestMetric, Requester, RunPhase};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Band, Findings, Objective, Unit};
 
 /// The results of one alternative.

@@ -3,8 +3,7 @@
 use super::Requests;
 use super::row::{RequestRow, detail};
 use super::table::has_users;
-use crate::answer::alternatives::sweep_table;
-use crate::answer::alternatives::{SAME_HARM_FACTOR, month};
+use crate::answer::alternatives::{SAME_HARM_FACTOR, month, sweep_table};
 use crate::answer::{Answer, accident};
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::verdict::limits::RECOVERY;
@@ -12,7 +11,7 @@ use crate::results::short_answer::Table;
 use crate::results::{Cell, Column, Row, StudyResult, VerdictStatus};
 use sim_eks::Plan;
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Findings, Objective};
 
 /// The most services that get a table, and the most traffic sources and API clients.

@@ -9,7 +9,7 @@ use crate::results::short_answer::{Place, Table, TableRow};
 use crate::results::summary::count_with_noun;
 use sim_eks::measures::requests::RequestMetric::{self, Latency, Served, TimeDown, TimeLost, TimeSlow};
 use sim_eks::record::{PUBLIC_TIME_LOST, RunPhase};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The most services in an answer, and the most traffic sources or API clients. The page has all.
 const SERVICES_MAX: usize = 8;

@@ -122,7 +122,7 @@ fn add_qualifications(sentences: &mut Vec<String>, report: &Report, focus: &Focu
 fn with_conditions(report: &Report, focus: &Focus<'_>, sentence: &str) -> String {
     let mut conditions =
         Vec::from_iter(warnings::broken_reference_caveat(report, focus.deciding_objective.map(|it| it.outcome)));
-    if report.spec().has_note(sim_eks::internal::NoteTopic::NoWorkloads) {
+    if report.spec().has_note(sim_eks::spec::NoteTopic::NoWorkloads) {
         conditions.push("for example pods only (your files have no workload)".to_owned());
     }
     if conditions.is_empty() {

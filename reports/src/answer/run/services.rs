@@ -10,7 +10,7 @@ use crate::results::numbers::format_chance;
 use crate::results::short_answer::{format_grouped_names, format_names};
 use crate::results::summary::{count_with_noun, find_estimate};
 use sim_eks::record::{LimitDoubt, LimitStatus, SERVICES_OVER_LIMIT};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The most services that a sentence of the headline names.
 const NAMED_MAX: usize = 3;

@@ -3,7 +3,7 @@
 use crate::diagnosis::sensitivity::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
 use crate::results::{Cell, Column, Detail, Row, StudyResult};
 use serde_json::{Value, json};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 
 /// A table row is omitted from terminal and Markdown output if the verdict holds and every objective's value changes by

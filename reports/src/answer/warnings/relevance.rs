@@ -5,9 +5,8 @@
 
 use crate::diagnosis::Report;
 use crate::results::summary;
-use sim_eks::internal::NoteTopic;
 use sim_eks::record::EventKind;
-use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::spec::{NoteTopic, Spec, StepSpec};
 
 /// The metrics that are above zero if pods are lost, restarted or left without a node.
 const POD_DISRUPTION_METRICS: [&str; 8] = [

@@ -1,7 +1,7 @@
 //! Averages the diagnoses of a model's replications.
 
 use crate::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 

@@ -5,7 +5,7 @@ use sim_eks::Model;
 use sim_eks::plan::PlannedWorkload;
 use sim_eks::record::{DetailedRecord, Details, EventKind, Record, TimelineEvent, UnschedulablePods};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// A sentence about unschedulable pods describes one workload in detail, and lists at most this many others by name.
 const LISTED_NAMES_MAX: usize = 2;

@@ -9,8 +9,7 @@ use sim_eks::quantity::show_duration;
 use sim_eks::record::{
     DEPENDENCY_DOWNTIME, DependencyOutage, DetailedRecord, FailureCause, OutageCause, dependency_failure_in_words,
 };
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 use sim_study::Unit;
 
 /// Splits a metric of external dependencies, such as a database's downtime, by cause. Amounts are in seconds.

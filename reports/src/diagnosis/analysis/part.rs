@@ -50,12 +50,10 @@ pub struct Part {
     /// The file and line that define `subject`, such as `web.yaml:12`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
-    /// The tags that would let the Cluster Autoscaler add the missing nodes. Not part of the API.
-    #[doc(hidden)]
+    /// The tags that would let the Cluster Autoscaler add the missing nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing_tags: Vec<MissingTag>,
-    /// Whether the record shows that an image pull failed at a NAT gateway. Not part of the API.
-    #[doc(hidden)]
+    /// Whether the record shows that an image pull failed at a NAT gateway.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_nat_gateway: bool,
     /// The positions in the schedule of the faults that `text` names because they were active at the time.

@@ -38,8 +38,7 @@ use sim_eks::record::{
     SERVICE_RECOVERY, SERVICES_DOWN, STRANDED_PODS, ServiceDowntime, ServiceImpact, StrandingReason, WaitPhase,
     WorkloadWaits, service_metric,
 };
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 use time_attribution::{BlameRule, PhaseSpan};
 pub(super) use updates::diagnose_rejected_releases;
 

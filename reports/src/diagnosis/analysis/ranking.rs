@@ -2,7 +2,7 @@
 
 use crate::diagnosis::experiment::{CauseTrial, Effect};
 use crate::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::collections::BTreeMap;
 
 /// The rank of a cause that no trial has confirmed.
@@ -45,7 +45,7 @@ impl<'d> RankedCause<'d> {
 
     /// Returns whether the cause made the outage or shortage possible, as a single replica does. Other causes, such as
     /// a slow image pull, only make the disruption last longer.
-    pub fn is_precondition(&self) -> bool {
+    pub(crate) fn is_precondition(&self) -> bool {
         self.parts[0].stage == Stage::Precondition
     }
 }
@@ -94,7 +94,6 @@ impl Diagnosis {
     }
 
     /// Returns the main cause if its remedy has helped in paired runs.
-    #[doc(hidden)]
     pub fn confirmed_cause(&self) -> Option<Cause> {
         self.main_cause().filter(|main| self.measured_rank(main) < UNCONFIRMED_RANK).map(|main| main.cause)
     }

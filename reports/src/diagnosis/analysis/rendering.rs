@@ -28,7 +28,7 @@ impl Diagnosis {
     /// Returns sentences that explain the metric's value, without a final period. The diagnosis may cover fewer runs
     /// than `estimate`, so its durations are scaled to the mean in `estimate`. They then agree with the value in the
     /// verdict.
-    pub fn sentence(&self, estimate: Option<&Estimate>) -> Option<String> {
+    pub(crate) fn sentence(&self, estimate: Option<&Estimate>) -> Option<String> {
         let causes = self.causes();
         let Some((main, others)) = causes.split_first() else { return self.remark.clone() };
         // Pods that could not run even before the fault are reported in a separate sentence.
@@ -59,7 +59,7 @@ impl Diagnosis {
 
     /// Lists the stages with their times or percentages: `detection 48 s, toleration 5m, readiness 9 s`. Returns `None`
     /// if there are fewer than two stages.
-    pub fn stages_in_words(&self, estimate: Option<&Estimate>) -> Option<String> {
+    pub(crate) fn stages_in_words(&self, estimate: Option<&Estimate>) -> Option<String> {
         let total = self.total_impact();
         let stages = self.stages().into_iter().map(|(stage, impact)| (stage, impact / total));
         let shown: Vec<(Stage, f64)> = stages.filter(|(_, share)| *share >= LISTED_STAGE_FRACTION_MIN).collect();

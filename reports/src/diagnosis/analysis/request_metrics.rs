@@ -6,8 +6,7 @@ use crate::diagnosis::variants::survivor_bias::success_rate_metric_of;
 use sim_eks::Model;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::record::{DetailedRecord, RunPhase};
-use sim_study::NOT_SERVED_S;
-use sim_study::internal::pooled_metric;
+use sim_study::{NOT_SERVED_S, pooled_metric};
 
 /// The weight of a run whose percentile is not served, beside the latencies of other runs: the API's request timeout.
 pub(super) const NOT_SERVED_LOSS_S: f64 = 60.0;

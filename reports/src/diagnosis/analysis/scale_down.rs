@@ -28,7 +28,9 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         return Vec::new();
     }
     let mut parts = Vec::new();
-    for (workload, fitting) in sim_eks::fitting_groups(model).iter().enumerate().take(model.deployments.len()) {
+    for (workload, fitting) in
+        sim_eks::preflight::fitting_groups(model).iter().enumerate().take(model.deployments.len())
+    {
         let planned = &model.deployments[workload];
         if planned.replicas == 0 || model.cluster.fargate_profile_of(planned).is_some() {
             continue;

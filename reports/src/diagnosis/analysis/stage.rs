@@ -47,7 +47,7 @@ pub enum Stage {
 
 impl Stage {
     /// Returns the name shown in reports.
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Stage::Precondition => "precondition",
             Stage::Detection => "detection",

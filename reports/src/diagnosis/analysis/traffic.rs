@@ -20,8 +20,7 @@ use crate::diagnosis::Part;
 use context::{FailureEpisode, TrafficContext};
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, FailureCause, RunPhase, Symptom, request_measures};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 
 const MINUTE: SimDuration = SimDuration::from_secs(60);
 

@@ -5,8 +5,7 @@ use crate::diagnosis::analysis::events::{describe_event, format_duration, format
 use crate::results::summary;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, SYNTHETIC_LOSS, is_about_dependencies, is_about_requests};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 
 /// Returns a clause that explains why a metric has its best possible value, such as 100 % availability. Returns `None`
 /// if the metric has any other value.

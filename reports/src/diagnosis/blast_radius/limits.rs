@@ -6,8 +6,7 @@ use crate::results::numbers::show;
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::record::{DownReason, LimitStatus, ReducedRedundancy, ServiceDowntime};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimDuration};
 use sim_study::Unit;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -147,7 +146,8 @@ pub(super) fn placement_count(zones: &[ZoneRuns<'_>], first_harmed: u32) -> u32 
 }
 
 impl LimitResults {
-    pub(crate) fn of<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> LimitResults {
+    /// Describes the downtime of each service that was down in any run, also if the scenario has no service limits.
+    pub fn of<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> LimitResults {
         let mut services = Vec::from_iter(CountedOutages::by_service(zones).values().map(|it| summarize(model, it)));
         rank_by_harm(&mut services);
         let mut reduced_redundancy: Vec<ReducedRedundancy> =
@@ -183,14 +183,13 @@ impl ServiceResult {
     }
 
     /// Returns the time lost and the limit that it exceeds, as text, if the downtime exceeds none.
-    #[doc(hidden)]
     pub fn describe_time_lost(&self) -> Option<String> {
         let [lost, limit] = [self.time_lost_s?, self.exceeded_lost_limit_s?].map(|it| show(Unit::Seconds, it));
         Some(format!("{lost} of requests, over its limit of {limit}"))
     }
 
     /// Returns the fraction of pod placements in which the outage occurs.
-    pub(crate) fn chance(&self) -> f64 {
+    pub fn chance(&self) -> f64 {
         f64::from(self.affected_placements) / f64::from(self.placements.max(1))
     }
 }

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::record::{LimitDoubt, LimitStatus, ServiceRequests};
 use sim_eks::spec::{GraphService, ServiceGraph};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
-use sim_study::internal::FAILING_FRACTION_MAX;
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
+use sim_study::FAILING_FRACTION_MAX;
 use std::cmp::Reverse;
 
 /// The share of the placements from which a doubt counts. No further runs test it, so this is half of what a limit allows.

@@ -5,7 +5,6 @@
 use super::RemedyId::*;
 use super::Trait::*;
 use super::{Area, CauseInfo, Role};
-use crate::results::audit::Harm::{BlockedOperation, LostWork, Outage};
 use serde::{Deserialize, Serialize};
 
 /// Defines [`Cause`] and [`Cause::info`] from rows of the form `Variant(name, area, role) { fields of CauseInfo }`.
@@ -26,7 +25,6 @@ macro_rules! causes {
 
         impl Cause {
             /// Returns the cause's row of the table.
-            #[doc(hidden)]
             pub fn info(self) -> &'static CauseInfo {
                 match self {
                     $(Cause::$variant => &const {
@@ -69,7 +67,6 @@ causes! {
         meaning: "The nodes are in two zones, so a zone's failure takes half of the replicas, however they are spread.",
         fix: "Add a third zone, which `--try three-zones` prices, or run enough replicas to do without half of them.",
         remedies: &[NodesInAllZones, MoreReplicas],
-        former: &[(Outage, Cause::ReplicasInOneZone)],
     }
     NoDisruptionBudget("no-disruption-budget", Rollouts, Root) {
         meaning: "No PodDisruptionBudget covers the workload, so a drain can evict all its replicas at once.",
@@ -78,7 +75,6 @@ causes! {
         label: "no PodDisruptionBudget",
         traits: &[FixedByDraining, DependsOnReplicas],
         fields: &["PodDisruptionBudget"],
-        former: &[(Outage, Cause::TargetRegistration)],
     }
     ReplicasOnOneNode("replicas-on-one-node", Replicas, Root) {
         meaning: "All replicas can run on the nodes that fail or are drained.",
@@ -301,7 +297,6 @@ causes! {
         meaning: "An Auto Scaling group terminates healthy instances to even out its zones.",
         fix: "Suspend AZRebalance, or use one group for each zone.",
         remedies: &[SuspendAzRebalance],
-        former: &[(LostWork, Cause::EvictedWork)],
         traits: &[DependsOnReplicas],
     }
     CpuLimit("cpu-limit", Resources, Root) {
@@ -337,7 +332,6 @@ causes! {
         meaning: "Health checks time out behind requests, so the load balancer gives a busy pod's share to the others.",
         fix: "Run more replicas, or answer health checks outside the queue of requests. Faster checks make it worse.",
         remedies: &[MoreReplicas],
-        former: &[(Outage, Cause::HealthCheck), (Outage, Cause::TargetRegistration)],
     }
     HpaMaximum("hpa-maximum", Load, Root) {
         meaning: "The HorizontalPodAutoscaler is at `maxReplicas`.",
@@ -393,14 +387,12 @@ causes! {
         label: "preStop too short",
         traits: &[IndependentOfNodes, FixedByDraining],
         fields: &["preStop"],
-        former: &[(Outage, Cause::TargetRegistration)],
     }
     ReadinessGate("readiness-gate", Rollouts, ReplacementStage) {
         meaning: "A rollout stops old pods before the load balancer uses the new ones.",
         fix: "Enable the AWS Load Balancer Controller's pod readiness gate for the namespace. It needs IP targets.",
         remedies: &[ReadinessGate],
         traits: &[IndependentOfNodes, FixedByDraining, DependsOnReplicas],
-        former: &[(Outage, Cause::TargetRegistration)],
     }
     ReadinessProbe("readiness-probe", Replacement, Symptom) {
         meaning: "A pod gets requests that it cannot serve, or fails its readiness probe under load and leaves its \
@@ -623,16 +615,12 @@ causes! {
         remedies: &[],
         label: "pod without a controller",
         traits: &[IndependentOfNodes, RemainsWithMoreZones],
-        former: &[(Outage, Cause::SingleReplica), (Outage, Cause::ReplicasInOneZone),
-            (Outage, Cause::ReplicasOnOneNode)],
     }
     DaemonSetNodes("daemon-set-nodes", Replicas, Root) {
         meaning: "A DaemonSet that serves requests can lose all the nodes that it runs on.",
         fix: "Let it run on nodes in several zones.",
         remedies: &[],
         label: "DaemonSet on too few nodes",
-        former: &[(Outage, Cause::SingleReplica), (Outage, Cause::ReplicasInOneZone),
-            (Outage, Cause::ReplicasOnOneNode)],
     }
     PrimaryLock("primary-lock", Stores, Root) {
         meaning: "The primary turns read-only while it cannot renew its lock in the Kubernetes API.",
@@ -674,8 +662,6 @@ causes! {
         fix: "Give the node group at least as many nodes as zones, or run one group in each zone.",
         remedies: &[NodeInEachZone],
         label: "no node in the volume's zone",
-        former: &[(Outage, Cause::NoSpareCapacity), (Outage, Cause::ZonalVolume),
-            (BlockedOperation, Cause::NoSpareCapacity), (BlockedOperation, Cause::ZonalVolume)],
         by_hand: "add a node group like {} for the zone of each volume, with at least one node",
     }
     DaemonSetPriority("daemon-set-priority", Replicas, Root) {
@@ -683,7 +669,6 @@ causes! {
         fix: "Give the DaemonSet a PriorityClass above the applications, such as `system-node-critical`.",
         remedies: &[DaemonSetPriority],
         label: "DaemonSet priority too low",
-        former: &[(Outage, Cause::Unavailable)],
         fields: &["priorityClassName"],
     }
     AmiFamily("ami-family", Rollouts, Root) {
@@ -795,7 +780,6 @@ causes! {
             awareness.",
         remedies: &[],
         traits: &[IndependentOfNodes],
-        former: &[(Outage, Cause::Quorum)],
         by_hand: "{} needs more copies than a write waits for, and must keep them in different zones",
         fields: &["replicas", "topologySpreadConstraints", "podAntiAffinity"],
     }

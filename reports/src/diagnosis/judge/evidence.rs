@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
-use sim_study::internal::worst_verdict;
+use sim_study::worst_verdict;
 
 /// The `kind` of the warning, and the `reason` of the defect, for a client that has no access to the API.
 pub(crate) const LOCKED_OUT: &str = "locked_out";
@@ -197,7 +197,6 @@ impl Report {
     }
 
     /// Judges the base scenario, together with the objectives that variants have of their own.
-    #[doc(hidden)]
     pub fn judged(&self) -> Judged {
         let mut all = self.evidence_of_base();
         for (index, variant) in self.variants.iter().enumerate() {

@@ -2,10 +2,9 @@
 
 use crate::diagnosis::Cause::{self, *};
 use crate::diagnosis::cause::{Area, Role, Trait};
-use sim_eks::internal::{DiagnosticKind, SettingGroup};
-use sim_eks::objects::Defect;
+use sim_eks::objects::{Defect, DiagnosticKind, SettingGroup};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The `reason` of the gap for a node group's maximum that is not in the input.
 pub(super) const ASSUMED_MAXIMUM: &str = "assumed-maximum";

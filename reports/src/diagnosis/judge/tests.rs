@@ -1,8 +1,7 @@
 use super::miss::{ASSUMED_MAXIMUM, ASSUMED_RATE};
 use super::*;
 use crate::diagnosis::Cause;
-use sim_eks::internal::{Diagnostic, Effect, SettingGroup};
-use sim_eks::objects::DefectKind;
+use sim_eks::objects::{DefectKind, Diagnostic, Effect, SettingGroup};
 
 fn defect(kind: DiagnosticKind) -> Defect {
     Diagnostic::new(kind, "", "shop/web", "text").to_defect().expect("the kind decides")
@@ -58,7 +57,8 @@ fn unanswered_part_keeps_from_passing_and_excuses_nothing() {
 
 #[test]
 fn unknown_setting_excuses_only_the_causes_that_depend_on_it() {
-    use {Cause::*, SettingGroup::*};
+    use Cause::*;
+    use SettingGroup::*;
     for (group, dependent, independent) in [
         (Topology, NodesInOneZone, PreStop),
         (Nodes, NoSpareCapacity, SingleNatGateway),

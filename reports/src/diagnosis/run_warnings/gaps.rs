@@ -8,8 +8,7 @@ use sim_eks::measures::requests::{RequestMetric, Requester, RunPhase};
 use sim_eks::record::{EventKind, TimelineEvent};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Plan, Record};
-use sim_kernel::SimTime;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SimTime, SortedMap, SortedSet};
 use sim_study::{Findings, NOT_SERVED_S, Unit};
 
 const FAULT_WITHOUT_EFFECT_KIND: &str = "fault_without_effect";

@@ -9,8 +9,7 @@ use super::Reference;
 use crate::diagnosis::Judgement;
 use crate::results::VerdictStatus;
 use serde::{Deserialize, Serialize};
-use sim_study::internal::{RunStatus, may_hide_miss};
-use sim_study::{Mean, Point, Unit};
+use sim_study::{Mean, Point, RunStatus, Unit, may_hide_miss};
 
 /// The minimum number of reruns that can confirm a verdict, and the minimum number that can overturn a verdict.
 const RERUNS_TO_CONFIRM: usize = 2;

@@ -1,9 +1,8 @@
 //! The rules by which objectives are judged: service limits, pod placements and pooled percentiles.
 
-use sim_eks::internal::HarmKind;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::record::{
-    SERVICE_RECOVERY, SERVICES_OVER_LIMIT, is_about_dependencies, is_about_requests, is_about_service_graph,
+    HarmKind, SERVICE_RECOVERY, SERVICES_OVER_LIMIT, is_about_dependencies, is_about_requests, is_about_service_graph,
 };
 use sim_study::{Better, Decision, Findings, InterimAnalysis, Objective};
 

@@ -16,7 +16,7 @@ use plotters::series::LineSeries;
 use plotters::style::text_anchor::{HPos, VPos};
 use plotters::style::{Color, TRANSPARENT};
 use plotters_backend::DrawingBackend;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::ops::Range;
 
 /// Image pixels per CSS pixel, so that charts are sharp in print and on high-density screens.

@@ -35,14 +35,12 @@ mod svg;
 mod tornado;
 
 pub use crate::results::diagram::{Axis, Curve, Diagram, Dot, Grid, Scatter, Tile};
+pub(crate) use gantt::{BarStyle, Gantt, GanttBar, GanttRow};
+pub(crate) use png::render_png;
 pub use png::{PngError, png};
-pub use svg::{inline_svg, svg};
-pub(crate) use {
-    gantt::{BarStyle, Gantt, GanttBar, GanttRow},
-    png::render_png,
-    svg::{render_inline_gantt, render_inline_svg, render_svg_file},
-    tornado::{BarEnd, TornadoBar, TornadoChart},
-};
+pub use svg::svg;
+pub(crate) use svg::{inline_svg, render_inline_gantt, render_inline_svg, render_svg_file};
+pub(crate) use tornado::{BarEnd, TornadoBar, TornadoChart};
 
 use plotters_backend::DrawingBackend;
 use sim_study::Unit;

@@ -42,16 +42,6 @@ pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
     })
 }
 
-impl crate::results::diagram::Diagram {
-    /// Renders the diagram as a PNG file, at two pixels per CSS pixel.
-    ///
-    /// # Errors
-    /// `PngError` if the image would be too large.
-    pub fn png(&self) -> Result<Vec<u8>, PngError> {
-        render_png(self)
-    }
-}
-
 /// Renders an image as a PNG file.
 pub(crate) fn render_png(chart: &impl super::Drawable) -> Result<Vec<u8>, PngError> {
     encode_strips(chart.size(), &[0], |_, canvas| chart.draw(canvas).expect("drawing in memory cannot fail"))

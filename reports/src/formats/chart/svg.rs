@@ -25,11 +25,6 @@ pub fn svg(figure: &Figure) -> String {
 }
 
 impl Diagram {
-    /// Renders the diagram as a standalone SVG file.
-    pub fn svg(&self) -> String {
-        render_svg_file(self)
-    }
-
     /// Renders the diagram as an inline SVG element, colored by the page's style sheet.
     pub(crate) fn inline_svg(&self) -> String {
         render_inline_svg(self)
@@ -105,7 +100,7 @@ fn finish_standalone_svg(mut markup: String, title: &str, (width, height): (u32,
 ///
 /// A script on the page can draw a time cursor into the empty path of class `cursor`. The `data-` attributes give that
 /// script the position of the plot area.
-pub fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String {
+pub(crate) fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String {
     let mut shapes = String::new();
     let area =
         InlineSvgBackend { out: &mut shapes, size: (width * PIXELS_PER_CSS_PIXEL, height * PIXELS_PER_CSS_PIXEL) }

@@ -12,8 +12,7 @@ use crate::formats::chart::{BarStyle, Gantt, GanttBar, GanttRow, MarkKind};
 use crate::results::summary::{self, count_with_noun};
 use sim_eks::Record;
 use sim_eks::record::{BlockedPath, DependencyRecord, LimitStatus, ServiceDowntime, ServiceImpact};
-use sim_kernel::SimTime;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimTime};
 use sim_study::Findings;
 
 /// The success rates below which a time window counts as down (`DOWN_THRESHOLD`) or as degraded

@@ -7,10 +7,10 @@ use crate::answer::requests::request_series;
 use crate::diagnosis::Report;
 use crate::formats::chart::{Chart, Line};
 use crate::results::numbers::show;
-use sim_eks::internal::RequestPaths;
 use sim_eks::measures::requests::Requester;
+use sim_eks::model::RequestPaths;
 use sim_eks::spec::{GraphService, ServiceGraph};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 
 pub(crate) struct ServiceCharts {

@@ -11,7 +11,7 @@ use crate::results::numbers::significant;
 use crate::results::text::harmless;
 use serde::Serialize;
 use sim_eks::measures::requests::Requester;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Band;
 
 /// The size of a chart in CSS pixels, before it is scaled to its column.

@@ -30,7 +30,7 @@ use crate::results::summary::count_with_noun;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
 use serde::Serialize;
 use serde_json::{Value, json};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The number of rows that fit on the first screen.
 const ROWS_MAX: usize = 9;

@@ -10,7 +10,8 @@
 
 use crate::answer::leading_outage::leading_outage;
 use crate::diagnosis::blast_radius::format_outage_duration;
-use crate::diagnosis::verdict::{limits::is_limit, verdict};
+use crate::diagnosis::verdict::limits::is_limit;
+use crate::diagnosis::verdict::verdict;
 use crate::diagnosis::{Report, Verdict};
 use crate::results::numbers::show;
 use crate::results::replay_outage::ReplayOutage;

@@ -7,7 +7,7 @@ use crate::results::summary;
 use crate::results::text::harmless;
 use serde::Serialize;
 use sim_eks::record::{Record, TimelineEvent, Weight};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 use std::collections::BTreeSet;
 

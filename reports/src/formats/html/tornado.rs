@@ -2,7 +2,7 @@
 
 use crate::diagnosis::sensitivity::{Sensitivity, TestedAssumption, TestedEnd};
 use crate::formats::chart::{BarEnd, TornadoBar, TornadoChart};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// An assumption gets a bar in a tornado chart only if it changes the objective's value by at least this fraction.
 const TORNADO_BAR_CHANGE_MIN: f64 = 0.01;

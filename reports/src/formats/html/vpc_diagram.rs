@@ -9,8 +9,7 @@
 //! to the EKS ENIs. A bus runs between each pair of adjacent rows.
 
 use crate::results::text::{escape_xml, truncate};
-use sim_eks::internal::is_unknown_address;
-use sim_eks::plan::{ClientLocation, Family, Network, Plan, ZoneId};
+use sim_eks::plan::{ClientLocation, Family, Network, Plan, ZoneId, is_unknown_address};
 use sim_eks::record::NetworkSnapshot;
 use sim_eks::{Flow, Path};
 use std::fmt::Write;

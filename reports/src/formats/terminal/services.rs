@@ -6,7 +6,7 @@ use crate::formats::table::Tone;
 use crate::results::RunResults;
 use crate::results::numbers::show_estimate;
 use crate::results::text::{width, wrap};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Estimate;
 
 /// The maximum number of lines for workload recovery times. The HTML report has all of them.

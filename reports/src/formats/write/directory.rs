@@ -5,7 +5,7 @@
 
 use super::WriteError;
 use super::file::{NewFile, TemporaryFile};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};

@@ -64,7 +64,7 @@ pub struct Figure {
 
 impl FollowUp {
     /// Returns whether no extra runs were made.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         *self == FollowUp::default()
     }
 }

@@ -145,7 +145,7 @@ impl Cell {
 
 impl Difference {
     /// Creates a `Difference` from its statistical estimate; `None` if the estimate has no mean.
-    pub(crate) fn of(estimate: &Estimate) -> Option<Difference> {
+    pub fn of(estimate: &Estimate) -> Option<Difference> {
         let (value, interval) = (estimate.mean?, confidence_interval(estimate));
         let is_significant = interval.is_some_and(|[low, high]| low > 0.0 || high < 0.0);
         let text = match estimate.half_width {
@@ -163,8 +163,7 @@ impl Difference {
     }
 
     /// Returns whether [`Difference::add_survivor_bias_remark`] was called. The check looks for the remark at the end
-    /// of `text`. A separate flag is not possible, because adding a field to this public struct or to `result.json`
-    /// would break compatibility.
+    /// of `text`. A stored result has no other sign of it.
     pub(crate) fn has_survivor_bias_remark(&self) -> bool {
         self.text.ends_with(self.survivor_bias_suffix())
     }

@@ -30,7 +30,7 @@ struct WithSchemaVersion<A> {
 
 impl StudyResult {
     /// The version of `result.json` that this program writes and reads.
-    pub const SCHEMA: u32 = 1;
+    pub(crate) const SCHEMA: u32 = 1;
 
     /// Returns the text of `result.json`.
     pub fn to_json(&self) -> String {

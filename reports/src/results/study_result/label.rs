@@ -105,7 +105,7 @@ labels! {
 
 impl Label {
     /// Returns the name that [`Sentence::label`] and `result.json` use.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         LABELS[self as usize].1
     }
 

@@ -18,8 +18,7 @@ impl StudyResult {
     }
 
     /// Returns the result with the tables that the terminal, Markdown and HTML show.
-    #[doc(hidden)]
-    pub fn for_display(&self) -> Cow<'_, StudyResult> {
+    pub(crate) fn for_display(&self) -> Cow<'_, StudyResult> {
         if self.study == "availability" {
             let mut shown = self.clone();
             let causes = shown.details.iter_mut().flat_map(|table| &mut table.rows).flat_map(|row| &mut row.cells);
@@ -121,7 +120,7 @@ fn hide_absent_harms(columns: &mut Vec<Column>, rows: &mut [Row]) {
             Vec::from_iter(rows.iter().filter_map(|row| row.cells.get(index)).filter(|it| it.outcome.is_some()));
         let is_absent = !cells.is_empty()
             && cells.iter().all(|it| it.outcome != Some(VerdictStatus::Missed) && it.value == Some(0.0));
-        if is_absent && sim_eks::internal::HarmKind::is_rare(&columns[index].name) {
+        if is_absent && sim_eks::record::HarmKind::is_rare(&columns[index].name) {
             columns.remove(index);
             for row in rows.iter_mut().filter(|row| index < row.cells.len()) {
                 row.cells.remove(index);

@@ -31,11 +31,6 @@ impl Sentence {
         Label::Fix.sentence(text)
     }
 
-    /// Creates a `change` sentence, which says how to apply the recommendation to the input files.
-    pub fn change(text: impl Into<String>) -> Sentence {
-        Label::Change.sentence(text)
-    }
-
     /// Returns the text with its label as a prefix: `why: no node has free capacity`.
     pub fn told(&self) -> String {
         self.label.map_or_else(|| self.text.clone(), |label| format!("{label}: {}", self.text))

@@ -8,7 +8,7 @@
 use crate::compare::edits::{self, Edit, PathSegment};
 use crate::compare::scenario_trees::WORKLOAD_LIST_KEYS;
 use crate::tables::imported::Imported;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::ops::Bound;
 
 /// The workload keys whose calibrated values may differ before and after the change. Calibration clamps these values to

@@ -12,7 +12,7 @@ use crate::tables::tree::Node as Toml;
 use crate::text::yaml::Node;
 use serde_json::json;
 use sim_eks::objects::ZONE_LABEL;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The node group fields that cannot change on running instances.
 const FIELDS_REQUIRING_NEW_NODES: [&str; 6] =

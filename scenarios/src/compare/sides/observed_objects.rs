@@ -5,7 +5,7 @@ use super::three_way_merge::list_items;
 use crate::compare::inputs::ObjectsWithFileNumbers;
 use crate::read::terraform::{ObjectIdentity, is_workload_kind, object_identities, text_in};
 use crate::text::yaml::{Entry, Node, Value};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// Whether `object` is a Kubernetes object of this kind, or an AWS CLI response with this key.
 fn is_kind(object: &Node, kind: &str) -> bool {

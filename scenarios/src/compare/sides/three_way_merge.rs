@@ -2,7 +2,7 @@
 
 use crate::read::terraform::{DeclaredObject, ObjectIdentity, text_in};
 use crate::text::yaml::{Entry, Node, Value};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The fields that identify the items of a list, such as routes, associations, tags, taints and variables.
 const LIST_ITEM_ID_FIELDS: [&str; 6] =

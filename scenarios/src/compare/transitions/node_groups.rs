@@ -14,7 +14,7 @@ use crate::compare::sides::{AFTER, BEFORE};
 use crate::read::terraform::Action;
 use crate::tables::tree::{Item, Node};
 use sim_eks::plan::{Cluster, NodeGroup};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The assumed time that the deletion of a node group takes, in seconds.
 const DELETION_DURATION_S: u32 = 330;

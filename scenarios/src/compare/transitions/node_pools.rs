@@ -9,7 +9,7 @@ use crate::compare::sides::{AFTER, BEFORE, ComparisonInputs, is_equivalent};
 use crate::read::terraform::text_in;
 use crate::text::yaml::Node;
 use sim_eks::plan::{NodeGroup, Offering};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The keys of a NodePool whose change makes all its nodes drift.
 const DRIFTING_KEYS: [&str; 10] = [

@@ -37,7 +37,7 @@ pub struct InstanceType {
     pub arm: Option<bool>,
     /// On-Demand price in us-east-1, Linux, shared tenancy, USD per hour.
     pub usd_per_hour_us_east_1: Option<f64>,
-    /// On-Demand price in ap-northeast-2. For other Regions, use [`super::on_demand`].
+    /// On-Demand price in ap-northeast-2. For other Regions, use `super::on_demand`.
     pub usd_per_hour_ap_northeast_2: Option<f64>,
 }
 
@@ -89,7 +89,7 @@ pub fn instance_types() -> &'static [InstanceType] {
 }
 
 /// Returns the sorted names of all instance types.
-pub fn instance_type_names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn instance_type_names() -> impl Iterator<Item = &'static str> {
     INSTANCE_TYPES.iter().map(|candidate| candidate.name)
 }
 
@@ -134,7 +134,7 @@ impl InstanceType {
 
     /// Returns the hourly On-Demand price in us-east-1 and ap-northeast-2. [`super::price`] sets the price for a
     /// cluster's Region.
-    pub fn usd_per_hour(&self) -> Price {
+    pub(crate) fn usd_per_hour(&self) -> Price {
         Price::of_regions(&[
             ("us-east-1", self.usd_per_hour_us_east_1),
             ("ap-northeast-2", self.usd_per_hour_ap_northeast_2),
@@ -143,7 +143,7 @@ impl InstanceType {
 
     /// Converts this instance type to an [`Offering`] of a node group: the type with its purchase option, allocatable
     /// resources and price. Each node runs at most `max_pods` pods.
-    pub fn offering(&self, max_pods: u32, spot: bool) -> Offering {
+    pub(crate) fn offering(&self, max_pods: u32, spot: bool) -> Offering {
         Offering {
             instance_type: self.name.to_owned(),
             spot,
@@ -166,7 +166,7 @@ impl InstanceType {
     /// MiB per pod) and the hard eviction threshold (100 MiB). The reserved CPU is 6 % of the first core, 1 % of the
     /// second, 0.5 % of the third and fourth, and 0.25 % of all others, rounded down. Source: the kubelet configuration
     /// of the EKS AMIs (awslabs/amazon-eks-ami), documented.
-    pub fn allocatable(&self, max_pods: u32) -> Resources {
+    pub(crate) fn allocatable(&self, max_pods: u32) -> Resources {
         self.allocatable_for(max_pods, Reservations::default())
     }
 

@@ -1,11 +1,11 @@
 //! EC2 instance prices by Region. The embedded tables are sorted by name, so a lookup parses only one or two lines.
 
 use super::{InstanceType, instance_type};
-use sim_eks::internal::{DiagnosticKind, SpotFrequency};
-use sim_eks::plan::NoteKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{NodeGroup, Offering};
+use sim_eks::platform::SpotFrequency;
 use sim_eks::quantity::Price;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::cmp::Ordering;
 
 /// On-Demand prices. The header lists the sources and describes the format.
@@ -29,7 +29,7 @@ pub enum OnDemand {
 }
 
 /// Returns the price of an instance type in a Region, or `None` if the Region or the us-east-1 price is unknown.
-pub fn on_demand(instance: &InstanceType, region: &str) -> Option<OnDemand> {
+pub(crate) fn on_demand(instance: &InstanceType, region: &str) -> Option<OnDemand> {
     let column = region_column(ON_DEMAND_TABLE, region)?;
     let (family, _) = instance.name.split_once('.')?;
     let (type_entry, family) = (find_row(ON_DEMAND_TABLE, instance.name), find_row(ON_DEMAND_TABLE, family));
@@ -44,7 +44,7 @@ pub fn on_demand(instance: &InstanceType, region: &str) -> Option<OnDemand> {
 }
 
 /// Returns a type's Spot price in a Region as a fraction of its On-Demand price, or `None` if it is unknown.
-pub fn spot_share(name: &str, region: &str) -> Option<f64> {
+pub(crate) fn spot_share(name: &str, region: &str) -> Option<f64> {
     let at = 2 * (region_column(SPOT_SAVINGS_TABLE, region)? - 1);
     let saving: f64 = cell(find_row(SPOT_SAVINGS_TABLE, name)?, 0)?.get(at..at + 2)?.parse().ok()?;
     Some((100.0 - saving) / 100.0)
@@ -69,7 +69,7 @@ pub struct PricingNotes {
 
 /// Sets the price of every instance type in `groups` to its price in `region`. Types that the Region does not sell are
 /// removed from NodePools, because Karpenter queries EC2 for the available types.
-pub fn price(groups: &mut [NodeGroup], region: &str) -> PricingNotes {
+pub(crate) fn price(groups: &mut [NodeGroup], region: &str) -> PricingNotes {
     let mut notes = PricingNotes::default();
     let mut prices = SortedMap::new(); // a cache: many NodePools allow the same types
     for group in groups {
@@ -101,11 +101,6 @@ pub fn price(groups: &mut [NodeGroup], region: &str) -> PricingNotes {
 }
 
 impl PricingNotes {
-    /// Returns the notes about unavailable types and estimated prices.
-    pub fn notes(&self, region: &str) -> Vec<(NoteKind, String)> {
-        self.diagnostics(region).into_iter().map(|(kind, text)| (kind.note_kind(), text)).collect()
-    }
-
     pub(crate) fn diagnostics(&self, region: &str) -> Vec<(DiagnosticKind, String)> {
         let mut notes = Vec::new();
         if !self.unavailable_types.is_empty() {

@@ -111,12 +111,12 @@ impl Region {
     }
 
     /// Whether the Region has a zone with this name.
-    pub fn has_zone(&self, zone: &str) -> bool {
+    pub(crate) fn has_zone(&self, zone: &str) -> bool {
         self.zones().iter().any(|name| name == zone)
     }
 
     /// Whether a name has the form of a Local Zone or Wavelength Zone of this Region, such as `us-west-2-lax-1a`.
-    pub fn has_local_zone_form(&self, zone: &str) -> bool {
+    pub(crate) fn has_local_zone_form(&self, zone: &str) -> bool {
         let Some(rest) = zone.strip_prefix(self.name).and_then(|rest| rest.strip_prefix('-')) else { return false };
         let rest = rest.strip_prefix("wl1-").unwrap_or(rest);
         let Some((location, number)) = rest.rsplit_once('-') else { return false };

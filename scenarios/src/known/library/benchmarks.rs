@@ -6,7 +6,7 @@ mod suite_2_overrides;
 mod suites;
 
 pub(crate) use cluster_overrides::ADD_ON_NAMESPACES;
-pub use cluster_overrides::{applications, change_of, fitted, is_application};
+pub use cluster_overrides::{applications, change_of, fitted};
 pub use suite_2_overrides::node_upgrade_setting;
 pub use suites::Suite;
 
@@ -86,7 +86,7 @@ pub struct Architecture {
 }
 
 /// The reference architectures of benchmark suite 1. [`Suite::second`] adds architectures with Spot Instances.
-pub static ARCHITECTURES: &[Architecture] = &[
+pub(crate) static ARCHITECTURES: &[Architecture] = &[
     Architecture {
         name: "two-zones",
         about: "Two zones, each with a NAT gateway",

@@ -13,8 +13,7 @@ use sim_eks::plan::traffic::{LoadBalancer, Reuse, TargetType};
 use sim_eks::plan::{AutoscalerKind, NoteKind, PlannedWorkload};
 use sim_eks::quantity::show_duration;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SimDuration, SortedSet};
 
 /// The longest plausible container startup time. If a workload's startup or liveness probe would restart the container
 /// sooner, the time that the probe allows is used instead.

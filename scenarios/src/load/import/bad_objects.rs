@@ -13,7 +13,7 @@ use crate::tables::manifests::value::Value;
 use crate::text::problem::{InputError, InputErrors};
 use crate::text::source;
 use crate::text::yaml::parse_fragment;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 

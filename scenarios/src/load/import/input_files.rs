@@ -1,4 +1,4 @@
-//! Reads the user's files with options that the released [`Filenames`] cannot have.
+//! Reads the user's files with the options for folders and Terraform source.
 
 use super::bad_objects::{Import, leave_out};
 use super::source_roots::{SourceRoots, gap_of_workload};
@@ -19,7 +19,7 @@ use std::path::PathBuf;
 /// The input files of `-f`, with all options for reading them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct InputFiles<'a> {
-    /// The files and the released options.
+    /// The files, and the options that apply to any of them.
     pub names: Filenames<'a>,
     /// The namespace of the objects that have none.
     pub namespace: Option<&'a str>,
@@ -83,7 +83,7 @@ impl InputFiles<'_> {
         Ok(all)
     }
 
-    /// See [`super::import_into`].
+    /// Imports the user's files and merges them with a built-in architecture.
     ///
     /// # Errors
     /// Returns every unreadable file and invalid value.

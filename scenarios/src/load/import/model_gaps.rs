@@ -1,19 +1,19 @@
 //! Compares the start of a simulation with the dump that it comes from. A pod that runs in the dump and not in the model
 //! shows a gap of the model, for which the cluster is not to blame.
 
-use crate::load::load_model_at_rest;
+use crate::load::load_at_rest;
 use crate::tables::imported::Imported;
 use sim_eks::Run;
-use sim_eks::internal::serving_pods;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::run::serving_pods;
+use sim_kernel::{SortedMap, SortedSet};
 use std::sync::Arc;
 
 /// Returns a defect for each workload that has fewer Ready pods in the model than in the dump. Errors in the input are
 /// left to the command, which loads it too.
 pub(super) fn find(dump: &Imported) -> Vec<Defect> {
-    let Ok(model) = load_model_at_rest(dump, &[], None).map(Arc::new) else { return Vec::new() };
+    let Ok(model) = load_at_rest(dump, &[], None).map(Arc::new) else { return Vec::new() };
     let lost_nodes: SortedSet<&String> =
         model.objects.nodes.iter().filter(|it| it.not_ready).map(|it| &it.name).collect();
     let mut observed: SortedMap<&str, usize> = SortedMap::new();

@@ -11,7 +11,7 @@ use crate::tables::format::SCENARIO;
 use crate::tables::imported::Imported;
 use crate::tables::tree;
 use crate::text::problem::{InputError, InputErrors};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, SettingGroup};
 use std::path::PathBuf;
 
 /// Rejects what is wrong whatever the other input is: invalid TOML, and an unknown key at the top level.

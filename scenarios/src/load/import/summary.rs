@@ -3,7 +3,7 @@
 use crate::tables::imported::Imported;
 use crate::tables::tree::{Item, Node};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The kinds that the summary does not count from the input objects. Some are counted from the scenario tables instead,
 /// and the others are not worth listing.

@@ -4,7 +4,7 @@ use super::Object;
 use super::eks::{DescribedNodeGroup, EksResponses};
 use super::nodes::{Node, NodeOrigin, Nodes, common_taints};
 use crate::tables::diagnostics::Diagnostics;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// The groups with their names and the IDs of their instances.
 #[derive(Debug, Default)]

@@ -22,9 +22,8 @@ use super::Object;
 use crate::read::status::{self, Failure};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::DependencyKind;
-use sim_kernel::internal::SortedSet;
+use sim_eks::objects::{DependencyKind, DiagnosticKind};
+use sim_kernel::SortedSet;
 pub(crate) use workload_links::{DependencyCandidates, ExternalHost};
 
 /// The databases and caches imported so far.

@@ -4,17 +4,14 @@ use super::fargate::Fargate;
 use super::vpc_cni::VpcCni;
 use super::{Object, coredns, format_taint};
 use crate::read::status;
-use crate::tables::diagnostics::FoundDefect;
-use crate::tables::diagnostics::{Diagnostics, Impact};
+use crate::tables::diagnostics::{Diagnostics, FoundDefect, Impact};
 use crate::tables::format::scoring_strategy::{RESOURCE_WEIGHT_KEYS, STRATEGY_TYPES};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use crate::text::problem::quoted;
 use sim_eks::Parameters;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::ScoringStrategy;
-use sim_eks::objects::{Defect, DefectKind, Severity};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, ScoringStrategy, Severity};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The `aws eks` responses imported so far.
 #[derive(Debug, Default)]

@@ -4,8 +4,8 @@ use super::Object;
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The Fargate nodes and profiles imported so far.
 #[derive(Debug, Default)]

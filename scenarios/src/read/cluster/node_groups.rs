@@ -8,9 +8,9 @@ use crate::known::catalogue;
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::CapacityTypeMix;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
 
 /// The properties by which nodes are partitioned into scenario node groups.

@@ -34,10 +34,9 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use node_class::NodeClass;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::canonical_label;
+use sim_eks::objects::{DiagnosticKind, canonical_label};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The built-in NodePools of EKS Auto Mode.
 const AUTO_MODE_POOLS: [&str; 2] = ["general-purpose", "system"];

@@ -7,7 +7,7 @@ use crate::resolve::scenario::pod_lifecycle::MAX_IMAGE_SIZE_MIB;
 use crate::tables::diagnostics::{Diagnostics, Impact, Message};
 use crate::tables::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The label that identifies nodes of Fargate, EKS Auto Mode and EKS Hybrid Nodes.
 pub(super) const COMPUTE_TYPE_LABEL: &str = "eks.amazonaws.com/compute-type";

@@ -24,7 +24,7 @@ use super::nodes::{Allocatable, Node};
 use super::scenario_tables::Zones;
 use crate::tables::table_builder::Table;
 use sim_eks::objects::ZONE_LABEL;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The nodes of one node group or NodePool, with the group's own labels and taints.
 pub(super) struct GroupMembers<'n> {

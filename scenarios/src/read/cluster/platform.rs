@@ -10,7 +10,7 @@ use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// The ends of the images of network plugins that give pods addresses of their own.
 const OVERLAY_IMAGES: [(&str, &str); 9] = [

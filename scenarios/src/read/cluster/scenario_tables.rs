@@ -1,15 +1,14 @@
 //! Combines the Node objects and the AWS CLI responses into scenario tables.
 
-use super::Cluster;
 use super::eks::EksResponses;
 use super::nodes::{Node, Nodes};
-use super::{node_groups, observed_nodes};
+use super::{Cluster, node_groups, observed_nodes};
 use crate::known::catalogue::{self, Region};
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::object_references::{Problem, Reference, ReferenceKind};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Writes the cluster's tables to `scenario`. Returns the RDS databases and ElastiCache caches in the input, which
 /// workloads may depend on, and the node groups and NodePools whose subnets do not work.

@@ -7,8 +7,8 @@ use crate::resolve::scenario::quotas::QUOTA_CLASSES;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 /// The value and the source of each quota, by the scenario's table and its key there.
 #[derive(Debug, Default)]

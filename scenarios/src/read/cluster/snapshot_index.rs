@@ -2,8 +2,8 @@
 
 use super::Object;
 use crate::tables::diagnostics::{Diagnostics, Message};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 /// The resources without which workloads, their paths or what blocks them would be missing unnoticed.
 const JUDGED_RESOURCES: [&str; 8] = [

@@ -1,6 +1,6 @@
 use super::*;
 use crate::load::import::toml_writer;
-use crate::load::{Request, load};
+use crate::load::{Extras, Request, load_model};
 use crate::read::files;
 use crate::tables::diagnostics::Message;
 use sim_eks::Plan;
@@ -23,7 +23,7 @@ fn load_plan(scenario: &str) -> Plan {
     let file = folder.path().join("a.toml");
     fs::write(&file, format!("duration = \"1h\"\n{scenario}")).expect("failed to write a test file");
     let request = Request { scenario: &file.to_string_lossy(), cluster: None, sets: &[], still: false };
-    load(&request).unwrap_or_else(|errors| panic!("{errors}\n{scenario}"))
+    load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}\n{scenario}")).plan
 }
 
 fn format_remarks(remarks: &[Message]) -> Vec<String> {

@@ -6,8 +6,8 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::parse_fragment;
 use sim_eks::Parameters;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 use std::path::Path;
 
 /// The VPC CNI settings. Each map is keyed by the dotted name of the simulation parameter that a setting corresponds

@@ -3,7 +3,7 @@
 use super::Observations;
 use super::fields::Fields;
 use crate::text::problem::InputError;
-use sim_eks::internal::Transition::{DatabaseFailedOver, InstanceLaunched, ZonalShiftStarted};
+use sim_eks::recorder::Transition::{DatabaseFailedOver, InstanceLaunched, ZonalShiftStarted};
 
 /// Reads an AWS CLI response, or one item that `--query` extracted from it. Returns whether the format was recognized.
 pub(super) fn read(object: Fields<'_>, observations: &mut Observations) -> Result<bool, InputError> {

@@ -3,8 +3,8 @@
 use super::Observations;
 use super::fields::Fields;
 use crate::text::problem::InputError;
-use sim_eks::internal::Occurrence;
-use sim_eks::internal::Transition::{self, *};
+use sim_eks::recorder::Occurrence;
+use sim_eks::recorder::Transition::{self, *};
 use std::collections::BTreeMap;
 
 /// The fields with the time of an event's first and last occurrence, in the APIs `v1` and `events.k8s.io/v1`.

@@ -5,9 +5,9 @@
 use super::Observations;
 use crate::text::problem::InputError;
 use crate::text::source::table::{NumberFormat, Row, Table, TimeFormatDetector, TimeParser};
-use sim_eks::internal::Transition::RequestFailed;
 use sim_eks::quantity::counted;
-use sim_kernel::internal::CompactSort;
+use sim_eks::recorder::Transition::RequestFailed;
+use sim_kernel::CompactSort;
 use std::path::Path;
 
 const TIME_COLUMNS: [&str; 19] = [

@@ -12,7 +12,7 @@ use super::vpc::{
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node, parse_documents, truncate_for_message};
 use ipnet::{IpNet, Ipv4Net};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{EndpointAccess, Family};
 use std::path::Path;
 

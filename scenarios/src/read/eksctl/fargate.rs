@@ -4,9 +4,9 @@ use super::findings::Findings;
 use super::network::Network;
 use crate::tables::table_builder::Table;
 use crate::text::yaml::{Entry, Node, truncate_for_message};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{FargateProfile, ZoneId};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// Reads all Fargate profiles. `network` is `None` if the Region is invalid, and the profiles then have no subnets.
 pub(super) fn read(root: &Node, mut network: Option<&mut Network>, findings: &mut Findings<'_>) -> Vec<Table> {

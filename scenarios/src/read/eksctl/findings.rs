@@ -1,8 +1,8 @@
 //! Collects the errors and notes of one eksctl file, each with its line.
 
 use crate::text::problem::{InputError, InputErrors, abbreviate_message};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_kernel::internal::CompactSort;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_kernel::CompactSort;
 use std::path::Path;
 
 /// The maximum number of errors that are reported. A file with more errors is probably not a ClusterConfig.

@@ -5,7 +5,8 @@ use super::findings::Findings;
 use super::instance_types::InstanceSelection;
 use super::raw_node_group::RawNodeGroup;
 use crate::text::yaml::Node;
-use sim_eks::internal::{DiagnosticKind, pods_recommended};
+use sim_eks::objects::DiagnosticKind;
+use sim_eks::preflight::pods_recommended;
 
 /// The largest accepted `maxPods`.
 const MAX_PODS_LIMIT: i64 = 1000;

@@ -8,9 +8,9 @@ use crate::tables::table_builder::Table;
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node, truncate_for_message};
 use ipnet::Ipv4Net;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{Network as Vpc, Zone, ZoneId};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The minimum number of zones that EKS requires. It is also the minimum number of public subnets, and of private
 /// subnets, if the file lists any of that kind.

@@ -5,8 +5,7 @@ use super::findings::Findings;
 use super::raw_node_group::raw_node_groups;
 use super::vpc::nested_field;
 use crate::checks::network::{NetworkProblem, NetworkSetup};
-use crate::text::yaml::Entry;
-use crate::text::yaml::Node;
+use crate::text::yaml::{Entry, Node};
 use sim_eks::Parameters;
 use sim_eks::plan::Cluster;
 
@@ -24,7 +23,7 @@ pub(super) fn check(root: &Node, cluster: &Cluster, findings: &mut Findings<'_>)
         && !cluster.network.vpc_endpoints.contains(&sim_eks::plan::AwsService::Autoscaling)
     {
         let text = "the Cluster Autoscaler cannot reach the Auto Scaling API; add autoscaling to privateCluster.additionalEndpointServices";
-        findings.add_note(sim_eks::internal::DiagnosticKind::ClosedPath, entry.line, field, text);
+        findings.add_note(sim_eks::objects::DiagnosticKind::ClosedPath, entry.line, field, text);
     }
     for problem in setup.problems() {
         if let Some((line, field)) = locate_problem(root, &problem) {

@@ -1,20 +1,17 @@
 //! Reads node groups: names, sizes, zones, labels and taints. eksctl's defaults are applied to missing fields.
 
 use super::findings::Findings;
-use super::instance_types;
-use super::is_feature_enabled;
-use super::max_pods;
 use super::network::{Network, read_zone_list};
 use super::raw_node_group::{RawNodeGroup, raw_node_groups};
 use super::schema_validation::join_path;
-use super::security_groups;
+use super::{instance_types, is_feature_enabled, max_pods, security_groups};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{self, Line};
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node, Value, truncate_for_message};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{AmiFamily, Taint, TaintEffect, ZoneId};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::collections::BTreeMap;
 
 /// Maximum number of nodes in a cluster: the EKS limit.

@@ -8,7 +8,7 @@ use super::node_groups::TranslatedGroup;
 use super::raw_node_group::{RawNodeGroup, raw_node_groups};
 use super::vpc::{ip_family, nested_field};
 use crate::text::yaml::Node;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{AmiFamily, Family, KubernetesVersion};
 
 /// The oldest version of Karpenter that eksctl installs.

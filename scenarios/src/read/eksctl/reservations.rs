@@ -9,7 +9,7 @@ use crate::known::catalogue::{Reservations, mentions_reservations};
 use crate::text::problem::{expected_found_message, quoted};
 use crate::text::quantity::{parse_cpu, parse_memory};
 use crate::text::yaml::Node;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 const CONFIG_FIELD: &str = "kubeletExtraConfig";
 /// The fields that can configure the kubelet, and that are not read.

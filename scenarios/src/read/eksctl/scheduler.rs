@@ -5,7 +5,7 @@ use super::vpc::nested_field;
 use crate::tables::format::scoring_strategy::{RESOURCE_WEIGHT_KEYS, WEIGHT_MAX};
 use crate::tables::table_builder::Table;
 use crate::text::yaml::{Node, truncate_for_message};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 const SCORING_STRATEGY_PATH: &str = "kubeSchedulerConfig.nodeResourcesFit.scoringStrategy";
 

@@ -5,8 +5,8 @@ use super::findings::Findings;
 use crate::text::environment::is_variable_name;
 use crate::text::problem::{did_you_mean, nearest};
 use crate::text::yaml::{Node, Value, truncate_for_message};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{CompactSort, SortedMap};
 use std::sync::LazyLock;
 
 /// The table of all fields. Its header explains the columns.

@@ -7,7 +7,7 @@ use super::raw_node_group::RawNodeGroup;
 use crate::tables::table_builder::Table;
 use crate::text::yaml::Entry;
 use sim_eks::plan::Network;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The fields that set an SSH key. Setting a key enables SSH, unless `ssh.allow` is false.
 const SSH_KEY_FIELDS: [&str; 3] = ["publicKey", "publicKeyName", "publicKeyPath"];

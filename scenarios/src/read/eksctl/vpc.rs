@@ -12,9 +12,9 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{self, Line};
 use crate::text::yaml::{Entry, Node};
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{AwsService, EndpointAccess, Family, NatMode, Network, Subnet, VpcLayout, Zone, ZoneId};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The prefix length of the smallest subnet that AWS allows.
 const SUBNET_PREFIX_LENGTH_MAX: u8 = 28;

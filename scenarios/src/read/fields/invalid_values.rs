@@ -4,7 +4,7 @@ use super::kind_of;
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, ReadStatus, Redaction, Value};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use std::fmt::Write;
 
 /// One step of the path to a value.

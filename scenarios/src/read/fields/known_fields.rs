@@ -3,7 +3,7 @@
 
 use crate::tables::diagnostics::Impact;
 use crate::text::yaml::Node;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::sync::LazyLock;
 
 /// A manifest field or object kind that the importer knows, with the impact of ignoring it.

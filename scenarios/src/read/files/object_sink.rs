@@ -7,7 +7,7 @@ use crate::tables::manifests::{Manifest, record_helm_templates};
 use crate::tables::tree::Line;
 use crate::text::problem::InputError;
 use crate::text::yaml::{Entry, Node, Value};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use std::path::Path;
 
 /// Passes the objects of one file to the importer, and counts them.

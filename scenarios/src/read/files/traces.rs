@@ -4,7 +4,7 @@ use crate::read::telemetry::traces::{SpanStore, TraceCounts, Traces};
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use crate::text::problem::InputError;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
 //! The parts of a scenario that an experiment lacks: objectives, and a cluster for users who pass none. They come from
-//! the built-in scenario `az-failure`.
+//! the built-in scenario `zone-outage`.
 
 use super::UserInput;
 use super::document::{Experiment, Text};
@@ -8,7 +8,8 @@ use crate::known::library::find_built_in;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{self, Item, Line, Node};
 use crate::text::yaml::truncate_for_message;
-use sim_eks::internal::{DiagnosticKind, NoteTopic};
+use sim_eks::objects::DiagnosticKind;
+use sim_eks::spec::NoteTopic;
 
 const COPIED_KEYS: [&str; 4] = ["replications", "cluster", "workload", "objectives"];
 
@@ -29,7 +30,7 @@ pub(super) fn base_scenario(experiment: &Experiment, input: UserInput) -> Table 
     }
     table.set_text("question", line, "Which services does this AWS FIS experiment affect, and for how long?");
     table.set_text("warm_up", line, "2m").set_flag("service_limits", line, true);
-    let text = find_built_in("az-failure").expect("az-failure is built in").text;
+    let text = find_built_in("zone-outage").expect("zone-outage is built in").text;
     let text = match has_target("aws:ec2:spot-instance") {
         true => text.replace("[[cluster.node_groups]]", "[[cluster.node_groups]]\nspot = true"),
         false => text.to_owned(),

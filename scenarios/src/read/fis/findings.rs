@@ -3,7 +3,7 @@
 use super::document::Text;
 use crate::text::problem::{InputError, InputErrors, abbreviate_message};
 use regex_lite::Regex;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::LazyLock;

@@ -4,9 +4,9 @@
 
 use super::document::{Action, Experiment, value_of};
 use super::findings::Findings;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_kernel::SimDuration;
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_kernel::duration_text::parse_compact_duration;
 
 /// The simulated time of the first action. The time before it is the warm-up and a baseline without faults.
 pub(super) const FIRST_ACTION_TIME: SimDuration = SimDuration::from_mins(5);

@@ -17,7 +17,8 @@ use super::document::{Action, Selection, Target, Text};
 use crate::resolve::scenario::node_group_discovery::has_placeholder;
 use crate::tables::resource_ids::Tags;
 use crate::text::problem::quoted;
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::ZoneId;
 
 /// The keys of a fault, such as `zone` and `count`, with their values.

@@ -4,8 +4,9 @@ use super::declarations::{nodes_at, text_at};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_eks::internal::{DiagnosticKind, Effect, ListStyle, short_list};
-use sim_kernel::internal::SortedSet;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{DiagnosticKind, Effect};
+use sim_kernel::SortedSet;
 
 /// The name under which EKS Auto Mode is recorded as software. The space rules out a clash with a real name.
 const AUTO_MODE: &str = "Auto Mode";

@@ -3,7 +3,7 @@
 use super::declarations::{nodes_at, text_at};
 use crate::read::workloads::is_template_label;
 use crate::text::yaml::Node;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The kinds whose absence breaks what refers to them, with their names in a snapshot's index.
 const NEEDED_KINDS: [(&str, &str); 6] = [

@@ -1,6 +1,6 @@
 //! Finds the container ports that routes and calls use, which the nodes' security groups must allow.
 
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 use super::ReferenceIndex;
 use super::declarations::ObjectName;

@@ -9,8 +9,10 @@ use crate::tables::object_references::{
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::problem::nearest;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, NoteTopic, short_list};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::spec::NoteTopic;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// Adds one warning for each target of a broken reference that is no contradiction. Missing ConfigMaps, classes and controllers cause no
 /// warning, because most inputs omit some of these objects. Autoscalers and NodePools have their own warnings.

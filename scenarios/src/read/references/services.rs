@@ -3,7 +3,7 @@
 use super::declarations::{Declaration, ObjectName, ServicePort};
 use crate::read::workloads::PodSet;
 use crate::tables::object_references::Problem;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The Services of the input, with the workloads that they select.
 pub(super) struct Services<'a> {

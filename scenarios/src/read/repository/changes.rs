@@ -12,10 +12,10 @@ use super::unit::Unit;
 use super::values_files::has_keys_of_a_chart;
 use crate::read::terraform::path_without_secrets;
 use crate::text::yaml::parse_documents;
-use ekssim_terraform::internal::is_configuration_file;
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
-use sim_kernel::Digest;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use ekssim_terraform::is_configuration_file;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{Digest, SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 
 const OF_OTHER_ROOT: &str = "and no root module with a cluster uses it. Compare its plan";

@@ -3,7 +3,7 @@
 use super::folder::{CHART_FILE, kustomization_file};
 use super::labels::{Label, has_usual_name, is_sample};
 use super::unit::{Origin, Unit};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::path::PathBuf;
 
 #[derive(Default)]

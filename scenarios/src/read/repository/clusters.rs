@@ -3,7 +3,7 @@
 use super::cluster_facts::Description;
 use super::environments::{Environment, Members, with_parents_only};
 use super::unit::Unit;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Returns one part for each cluster, named after it. The only part has no name.
 pub(super) fn split_by_cluster(units: &[Unit], members: &Members) -> Vec<Environment> {

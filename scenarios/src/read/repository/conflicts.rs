@@ -8,7 +8,7 @@ use super::folder::parent;
 use super::labels::{Step, StepKind, is_named, words};
 use super::unit::{Origin, Unit};
 use crate::read::definitions::{Definition, Identity};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// What the plain manifests of one directory are if they define the same object.
 #[derive(Clone, Copy, PartialEq)]

@@ -5,7 +5,7 @@
 use super::environments::{labels_of, share_a_template};
 use super::labels::{Label, is_sample};
 use super::unit::Unit;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The environments that a command judges.
 #[derive(Clone, Copy, PartialEq)]

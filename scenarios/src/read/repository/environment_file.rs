@@ -13,7 +13,7 @@ use crate::read::terraform::TerraformAssignment;
 use crate::tables::tree::{self, Entry, Item, Node};
 use crate::text::problem::{InputError, InputErrors, did_you_mean};
 use crate::text::source;
-use ekssim_terraform::internal::{Access, is_configuration_file};
+use ekssim_terraform::{Access, is_configuration_file};
 use std::path::{Path, PathBuf};
 
 /// The name of the file, which is in the directory that a command gets.

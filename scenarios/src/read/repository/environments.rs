@@ -12,8 +12,7 @@ use super::labels::{Label, StepKind, is_fixture, is_sample, label_all, usual_nam
 use super::stated_units;
 use super::unit::{Origin, Unit};
 use crate::read::definitions::Identity;
-use sim_kernel::Digest;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, Digest, SortedMap, SortedSet};
 
 /// The name of the alternative that no word distinguishes.
 pub(crate) const DEFAULT: &str = "default";

@@ -2,8 +2,8 @@
 
 use super::remote_charts::STORE;
 use super::walk::Exclusions;
-use ekssim_terraform::internal::Access;
-pub(super) use ekssim_terraform::internal::normalized;
+use ekssim_terraform::Access;
+pub(super) use ekssim_terraform::normalized;
 use std::path::{Component, Path, PathBuf};
 
 pub(super) const KUSTOMIZATION_FILES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];

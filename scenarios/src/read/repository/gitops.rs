@@ -13,7 +13,7 @@ use super::folder::{Folder, normalized, parent};
 use super::listing::Listing;
 use super::render::Source;
 use crate::tables::manifests::value::Value;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 
 /// Something that a release deploys.

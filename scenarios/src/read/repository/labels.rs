@@ -1,7 +1,7 @@
 //! Reads the name of an environment from a path: `overlays/blue`, `production/`, or `values-prod.yaml`.
 
 use super::folder::file_name;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::Path;
 
 /// The usual names of environments, each with its other spellings, from the nearest to production.

@@ -6,8 +6,8 @@ use super::folder::{CHART_FILE, Folder, file_name, kustomization_file, parent};
 use super::walk::{Exclusions, Found, IGNORE_FILE, walk};
 use crate::text::problem::InputError;
 use crate::text::source::describe_io_error;
-use ekssim_terraform::internal::is_git_metadata;
-use sim_kernel::internal::SortedSet;
+use ekssim_terraform::is_git_metadata;
+use sim_kernel::SortedSet;
 use std::path::{Path, PathBuf};
 
 /// The most files and directories in one argument.

@@ -2,8 +2,8 @@
 
 use super::folder::Folder;
 use super::labels::{Label, Step, StepKind, usual_name, words};
-use ekssim_terraform::internal::{Root, StateNames};
-use sim_kernel::internal::SortedSet;
+use ekssim_terraform::{Root, StateNames};
+use sim_kernel::SortedSet;
 
 /// The words of a state's name that do not tell it from others.
 const PLAIN_WORDS: [&str; 6] = ["terraform", "tfstate", "tf", "state", "env", "aws"];

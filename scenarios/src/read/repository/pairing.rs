@@ -7,8 +7,9 @@ use super::Repository;
 use super::environments::{Environment, share_a_template, workloads_of};
 use super::labels::{usual_name, words};
 use super::unit::Unit;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_kernel::internal::SortedSet;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_kernel::SortedSet;
 
 fn words_of(unit: &Unit) -> SortedSet<&str> {
     unit.steps.iter().flat_map(|step| words(&step.name)).collect()

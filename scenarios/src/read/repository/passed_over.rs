@@ -7,7 +7,7 @@ use super::labels::usual_name;
 use super::neighbors::environment_of;
 use super::terraform_roots::Candidate;
 use crate::read::terraform::{RootKind, SourceRoot};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::path::PathBuf;
 
 /// A root module or a tfvars file that could change a cluster's network, and that the cluster does not use.

@@ -1,5 +1,7 @@
 //! Writes the environments that detection has found as the text of an [environment file](super::environment_file).
 
+use super::Repository;
+use super::cluster_facts::Description;
 use super::clusters::on_clusters;
 use super::environments::{DEFAULT, Environment, Members};
 use super::file_role::Role;
@@ -8,9 +10,8 @@ use super::listing::File;
 use super::render::{Chart, Source};
 use super::unit::{Origin, Unit};
 use super::values_files::release_name;
-use super::{Repository, cluster_facts::Description};
 use crate::read::terraform::TerraformAssignment;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::path::{Path, PathBuf};
 
 /// A directory is listed with exclusions if that is this much shorter than a list of its files.

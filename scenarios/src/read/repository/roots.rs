@@ -8,7 +8,7 @@ use super::render::{Chart, Kustomization, Source, ValuesSource};
 use super::shape::top_levels;
 use super::unit::Unit;
 use super::values_files;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 
 pub(super) struct Kustomizations {

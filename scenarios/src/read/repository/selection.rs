@@ -15,11 +15,11 @@ use crate::read::releases::release_key;
 use crate::tables::diagnostics::{FolderNotes, MissingChart, UnrenderedSource};
 use crate::tables::manifests::RenderedSource;
 use crate::text::problem::{INVENTORY_FIELD, InputError};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::KubernetesVersion;
 use sim_eks::quantity::counted;
-use sim_kernel::Digest;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, Digest, SortedSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -9,7 +9,7 @@ use crate::tables::tree::{self, Entry, Item, Node};
 use crate::tables::user_input::can_user_provide_key;
 use crate::text::problem::{InputError, did_you_mean, nearest};
 use crate::text::source;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use std::path::Path;
 
 /// The size above which a TOML file is not ours.

@@ -11,7 +11,7 @@ use super::listing::{File, Listing};
 use super::render::{Chart, Kustomization, Source};
 use super::unit::{Origin, Unit};
 use super::unit_renderer::UnitRenderer;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::path::PathBuf;
 
 /// Returns the roots of every environment, apart from Terraform's. `detected` are the roots that detection finds.

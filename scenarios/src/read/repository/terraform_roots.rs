@@ -24,8 +24,8 @@ use crate::read::terraform::{
 use crate::tables::manifests::ValuesPlace;
 use crate::text::problem::{InputError, did_you_mean};
 use crate::text::source::describe_io_error;
-use ekssim_terraform::internal::{REGION_VARIABLE, Root, Sources, Variable, WORKSPACE_VARIABLE, is_configuration_file};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use ekssim_terraform::{REGION_VARIABLE, Root, Sources, Variable, WORKSPACE_VARIABLE, is_configuration_file};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

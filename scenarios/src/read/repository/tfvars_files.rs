@@ -3,8 +3,8 @@
 use super::folder::{Folder, file_name, parent};
 use super::labels::{Label, SHARED_NAMES, Step, StepKind, usual_name, words};
 use super::listing::Listing;
-use ekssim_terraform::internal::{Outline, Sources, is_automatic_variables_file};
-use sim_kernel::internal::{CompactSort, SortedSet};
+use ekssim_terraform::{Outline, Sources, is_automatic_variables_file};
+use sim_kernel::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};
 
 pub(super) struct RootOutline<'p> {

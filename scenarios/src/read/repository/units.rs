@@ -19,7 +19,7 @@ use crate::read::definitions::is_in_snapshot;
 use crate::read::releases::{TERRAFORM_KIND, release_key};
 use crate::tables::manifests::ValuesPlace;
 use crate::tables::manifests::value::Value;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::path::{Path, PathBuf};
 
 /// The most sources that are rendered.

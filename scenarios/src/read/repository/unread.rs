@@ -1,6 +1,5 @@
 //! Names what an environment leaves out. Whatever may be deployed keeps the verdict from being MET.
 
-use super::Repository;
 use super::environment_file::ENVIRONMENT_FILE;
 use super::environments::{Environment, workloads_of};
 use super::file_role::Role;
@@ -10,14 +9,14 @@ use super::labels::{Label, Step, StepKind, has_usual_name, is_sample};
 use super::listing::File;
 use super::passed_over::PassedOver;
 use super::render::Chart;
-use super::stated_units;
 use super::unit::Unit;
-use super::values_files;
+use super::{Repository, stated_units, values_files};
 use crate::tables::diagnostics::{FolderNotes, UnrenderedSource};
 use crate::tables::import_notes::SKIPPED_FILE_PLACE;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Effect, ListStyle, SettingGroup, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, Effect, SettingGroup};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 
 /// The paths that one warning is about, each as it is shown and as its name in every checkout.

@@ -5,7 +5,7 @@ use super::folder::{CHART_FILE, file_name, parent};
 use super::labels::{Label, SHARED_NAMES, Step, StepKind, has_usual_name, is_sample, usual_name, words};
 use super::listing::{File, Listing};
 use super::shape::top_levels;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};
 
 /// A file with one of these words is not deployed as it is, or adds nothing to the model.

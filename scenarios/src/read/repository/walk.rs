@@ -4,7 +4,7 @@ use super::file_role::start_of;
 use super::folder::{normalized, parent};
 use crate::text::source;
 use glob::{MatchOptions, Pattern};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use walkdir::WalkDir;

@@ -17,7 +17,7 @@ pub(crate) use harm::{Harm, Window as HarmWindow};
 pub(crate) use scrape::{Scrape, is_api_server_scrape, read_scrapes};
 pub use scrape::{scraped_server, trim_scrape};
 use sim_eks::api_op::Level;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 const AUDIT_LOG: &str = "the audit log";
 const SCRAPES: &str = "scrapes of /metrics";

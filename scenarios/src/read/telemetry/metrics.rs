@@ -14,7 +14,7 @@ mod usage;
 pub(crate) use kubectl_top::{is_top_output, is_top_pods_output, read_top, starts_with_timestamp};
 pub(crate) use reader::Reader;
 pub(crate) use readings::Reading;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::fmt;
 pub(crate) use unsupported_formats::unsupported_format_error;
 

@@ -52,7 +52,7 @@
 //! To measure time and memory:
 //!
 //! ```text
-//! cargo run --release -p scenarios --example traces -- 1000000 > traces.jsonl
+//! cargo run --release -p scenarios-tests --example traces -- 1000000 > traces.jsonl
 //! /usr/bin/time -v ekssim import -f traces.jsonl > /dev/null
 //! ```
 

@@ -3,7 +3,7 @@
 use super::digest;
 use super::resources::{ResourceMode, split_module_path};
 use serde_json::{Map, Value};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::sync::LazyLock;
 
 /// The resource types and their allowed attributes. Every type also keeps its `id`. `block.attribute` names an

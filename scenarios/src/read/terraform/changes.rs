@@ -1,15 +1,14 @@
 //! Pairs the Terraform resources before and after a change, and classifies how each resource changes. The results
 //! contain no attribute values except resource IDs.
 
-use super::digest;
 use super::parser::PlanOrState;
 use super::prior_state::{self, Action};
 use super::resources::{Resource, ResourceMode};
 use super::routes::is_default_route;
 use super::source::comparison::{self, Replacement};
-use super::{allow_list, helm_releases, path_without_secrets};
+use super::{allow_list, digest, helm_releases, path_without_secrets};
 use serde_json::Value;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::fmt;
 
 /// The attributes that the importer reads only in part. A change to one of these attributes might not be simulated.

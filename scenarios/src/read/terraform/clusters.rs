@@ -8,8 +8,9 @@ use super::output::TranslationOutput;
 use crate::known::catalogue::{self, Region};
 use crate::text::yaml::parse_fragment;
 use serde_json::json;
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
-use sim_kernel::internal::SortedSet;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedSet;
 use std::path::Path;
 
 /// The EKS cluster to simulate. It has no `aws_eks_cluster` resource if the input has only the cluster's VPC or its

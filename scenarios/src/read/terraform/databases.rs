@@ -5,8 +5,8 @@ use super::network::SUBNET_TYPES;
 use super::output::TranslationOutput;
 use super::resources::text_at;
 use serde_json::{Value, json};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 const DB_CLUSTER_TYPES: &str = "aws_rds_cluster aws_docdb_cluster";
 const DB_CLUSTER_INSTANCE_TYPES: &str = "aws_rds_cluster_instance aws_docdb_cluster_instance";

@@ -13,7 +13,7 @@ use super::output::TranslationOutput;
 use super::resources::Resource;
 use crate::resolve::scenario::node_group_discovery::standard_discovery_tags;
 use serde_json::{Value, json};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use values::HelmValues;
 
 const KARPENTER_CHART: &str = "karpenter";

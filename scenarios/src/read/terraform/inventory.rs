@@ -5,8 +5,8 @@ use super::parser::PlanOrState;
 use super::references;
 use super::resources::{InstanceKey, Resource, ResourceMode};
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 use std::ops::Deref;
 
 /// A Terraform resource with a synthetic line number. Messages print the resource's address in place of that number.

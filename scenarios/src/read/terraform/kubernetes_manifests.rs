@@ -8,7 +8,8 @@ use super::output::TranslationOutput;
 use crate::read::fields::json_to_node;
 use crate::read::files::drop_bulky_and_secret_fields;
 use crate::text::yaml::{self, Node, Value, parse_fragment};
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
 use std::path::Path;
 
 pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut TranslationOutput<'_>) {

@@ -6,7 +6,7 @@ use super::inventory::{Inventory, InventoryEntry};
 use super::output::TranslationOutput;
 use super::resource_references::{LISTENER_TYPES, target_groups_of};
 use serde_json::{Value, json};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_>) {
     for balancer in inventory.entries_of_types("aws_lb aws_alb") {

@@ -6,8 +6,8 @@ use super::output::TranslationOutput;
 use super::resources::InstanceKey;
 use super::{network_acls, routes};
 use serde_json::{Value, json};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 pub(super) const SUBNET_TYPES: &str = "aws_subnet aws_default_subnet";
 

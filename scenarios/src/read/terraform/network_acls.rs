@@ -6,7 +6,7 @@ use super::inventory::{Inventory, InventoryEntry};
 use super::output::TranslationOutput;
 use super::resources::{text_at, value_at};
 use serde_json::Value;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 pub(super) fn warn_about_restrictive_acls(inventory: &Inventory, output: &mut TranslationOutput<'_>) {
     let is_used = |acl: &&InventoryEntry| {

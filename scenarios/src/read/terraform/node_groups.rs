@@ -10,11 +10,11 @@ use super::resources::text_at;
 use super::user_data::UserData;
 use crate::known::catalogue;
 use crate::resolve::scenario::node_group_discovery::{NODE_TEMPLATE_TAG_PREFIX, is_kubernetes_tag};
-use ekssim_terraform::internal::computed_default;
+use ekssim_terraform::computed_default;
 use launch_templates::GroupLaunchTemplate;
 use serde_json::{Map, Value, json};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 const MANAGED_TYPE: &str = "aws_eks_node_group";
 const MIXED_INSTANCES_POLICY: &str = "mixed_instances_policy";

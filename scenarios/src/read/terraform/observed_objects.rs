@@ -2,7 +2,7 @@
 //! called observed objects. An observed object overrides a Terraform resource that declares the same object.
 
 use crate::text::yaml::{Node, Value};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The top-level key of each AWS CLI response, with the field that identifies its items.
 pub(crate) const RESPONSE_ID_FIELDS: [(&str, &str); 18] = [

@@ -9,7 +9,7 @@ use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::terraform_addresses::TerraformAddresses;
 use crate::text::yaml::Node;
 use serde_json::{Value, json};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::counted;
 
 pub(super) struct TranslationOutput<'a> {

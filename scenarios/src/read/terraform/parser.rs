@@ -12,7 +12,7 @@ use resource_blocks::{Instances, ResourceBlock, ResourceBlockDeserializer};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::error::Category;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::fmt;
 use std::io::{BufReader, Read};
 use std::path::Path;

@@ -5,7 +5,7 @@
 //! plan imports.
 
 use super::resources::{Resource, ResourceMode};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The resource types whose deletion can leave a stale copy or ID in another resource. Route tables and security groups
 /// hold inline copies of their routes and rules. A route holds the ID of its NAT gateway, and an Auto Scaling group the

@@ -25,8 +25,8 @@ use modules::ModuleTree;
 use placeholders::ResourceIds;
 use search::ReferenceSearch;
 use serde_json::Value;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::{CompactSort, SortedMap};
 use value_selection::Resolution;
 
 /// The maximum number of references and candidates that are examined per plan. A resource needs a few dozen.

@@ -7,7 +7,7 @@ use super::inventory::{Inventory, InventoryEntry};
 use super::network::SUBNET_TYPES;
 use crate::tables::object_references::{Problem, Reference, ReferenceKind};
 use serde_json::Value;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 pub(super) const LISTENER_TYPES: &str = "aws_lb_listener aws_alb_listener aws_lb_listener_rule aws_alb_listener_rule";
 const TARGET_GROUP_TYPES: &str = "aws_lb_target_group aws_alb_target_group";

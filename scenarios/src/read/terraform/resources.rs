@@ -1,7 +1,7 @@
 //! The resources of one Terraform root module as a flat list, independent of the input format.
 
 use crate::tables::terraform_addresses::SourceLines;
-use ekssim_terraform::internal::computed_default;
+use ekssim_terraform::computed_default;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 

@@ -5,8 +5,8 @@ use super::network::SUBNET_TYPES;
 use super::output::TranslationOutput;
 use super::resources::text_at;
 use serde_json::{Value, json};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 const ROUTE_TABLE_TYPES: &str = "aws_route_table aws_default_route_table";
 

@@ -7,8 +7,8 @@ use super::network::default_group_of_endpoint;
 use super::output::TranslationOutput;
 use super::resources::{Resource, text_at, value_at};
 use serde_json::{Value, json};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 const SECURITY_GROUP_TYPES: &str = "aws_security_group aws_default_security_group";
 const RULE_TYPES: &str =

@@ -24,12 +24,13 @@ use super::resources::{Resource, ResourceMode};
 use crate::known::catalogue;
 use crate::text::source;
 pub(crate) use chart_releases::{ChartAddress, ChartValues, HelmRelease};
-pub use ekssim_terraform::internal::Assignment as TerraformAssignment;
-use ekssim_terraform::internal::{
+pub use ekssim_terraform::Assignment as TerraformAssignment;
+use ekssim_terraform::{
     Evaluation, Host, Inputs, Position, Root, STACK_BYTES, Sources, StateNames, evaluate, is_configuration_file,
 };
 pub(crate) use gaps::{SourceGap, path_without_secrets, suggests_secret};
-use sim_eks::internal::{ListStyle, SettingGroup, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::SettingGroup;
 use sim_kernel::Digest;
 use std::path::{Path, PathBuf};
 

@@ -6,7 +6,7 @@ use crate::known::catalogue::mentions_reservations;
 use crate::tables::tree::{self, Item};
 use crate::text::yaml::{Node, parse_fragment};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::Path;
 
 const TAINT_EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];

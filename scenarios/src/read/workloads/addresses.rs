@@ -13,7 +13,7 @@ pub(crate) use host_names::names_a_host;
 use super::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
 use pod_configuration::ConfigMaps;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The longest chain of ExternalName Services that is followed.
 pub(super) const EXTERNAL_NAME_CHAIN_MAX: usize = 4;

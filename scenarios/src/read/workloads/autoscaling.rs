@@ -15,10 +15,8 @@ use crate::tables::tree::Line;
 use crate::text::quantity::{show_cpu, show_memory};
 pub(super) use behavior::read_integer_in_range;
 use metrics::{HpaMetric, MetricValue, ResourceMetric};
-use sim_eks::internal::Diagnostic;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::MetricResource;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, MetricResource};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The largest CPU utilization target, in percent, that the scenario key `hpa_target` accepts.
 const CPU_TARGET_PERCENT_MAX: u64 = 1_000;

@@ -6,8 +6,8 @@ use super::field_cursor::FieldCursor;
 use super::observed_pods::{ObservedPod, mark_if_run_to_completion};
 use super::pod::Pod;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 /// A group of identical pods.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 
 use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// The buffered diagnostics of one object.
 #[derive(Debug, Default)]

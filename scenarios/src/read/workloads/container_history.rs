@@ -13,8 +13,8 @@ use crate::known::heap::{self, MaxHeap};
 use crate::read::REDACTED;
 use crate::tables::table_builder::Table;
 use crate::text::quantity::show_memory;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The age up to which an OOM kill or an eviction is recent. The value is an assumption: it covers a weekly peak.
 pub(super) const RECENT_FAILURE_S: i64 = 7 * 86_400;

@@ -12,7 +12,7 @@ use super::lifecycle::init_container_run_time;
 use super::pod::{SourceLine, annotation};
 use super::resources::{PodRequests, ResourceList, Resources, read_resource_list, to_scenario_units};
 pub(super) use main_container::TargetPort;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The defaults of a probe. Source: kubernetes/kubernetes, pkg/apis/core/v1/defaults.go, `SetDefaults_Probe`.
 pub(super) const DEFAULT_PROBE_PERIOD_S: u64 = 10;

@@ -8,8 +8,8 @@ use super::selectors::{Selector, is_database_role_label};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 /// The imported PodDisruptionBudgets, by namespace and name.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@
 
 use crate::tables::tree::Line;
 use crate::text::yaml::{IntOrPercent, Node};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// A value within a Kubernetes object, together with the file and line at which its key appears.
 #[derive(Clone, Copy, Debug)]

@@ -6,7 +6,7 @@ use super::lifecycle::format_seconds;
 use super::pod::Pod;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference};
 use super::timestamps::seconds_between;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The highest `backoff_limit` that a scenario accepts.
 const BACKOFF_LIMIT_MAX: u64 = 100_000;

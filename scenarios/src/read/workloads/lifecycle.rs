@@ -6,7 +6,7 @@ use super::field_cursor::FieldCursor;
 use super::timestamps::seconds_between;
 use crate::known::known_software::strip_image_tag;
 use crate::tables::table_builder::Table;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 

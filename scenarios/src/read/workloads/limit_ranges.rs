@@ -4,7 +4,7 @@ use super::buffered_diagnostics::BufferedDiagnostics;
 use super::containers::Containers;
 use super::field_cursor::FieldCursor;
 use super::resources::{ResourceList, Resources, fill_defaults, format_quantity, read_amounts, read_resource_list};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The entries of all LimitRanges, by namespace and name.
 #[derive(Debug, Default)]

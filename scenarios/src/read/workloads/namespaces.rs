@@ -3,7 +3,7 @@
 use super::field_cursor::FieldCursor;
 use super::pod::mesh_annotations;
 use super::selectors::Labels;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The imported Namespaces, by name.
 #[derive(Debug, Default)]

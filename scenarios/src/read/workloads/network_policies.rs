@@ -1,7 +1,7 @@
 //! Names the network policies that select simulated pods. Their rules are not evaluated.
 
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_kernel::SortedMap;
 
 use super::selectors::Selector;
 use super::{FieldCursor, PodSet};

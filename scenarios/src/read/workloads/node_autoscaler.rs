@@ -33,8 +33,8 @@ use crate::tables::tree::Line;
 pub(super) use flow_schemas::FlowSchemas;
 pub(super) use priority_expander::PriorityExpanderConfigs;
 use settings::Setting;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 /// The image and settings of a pod's main container. They are used to recognize and configure the Cluster Autoscaler
 /// and Karpenter.

@@ -6,8 +6,8 @@ use super::registry::{Workload, WorkloadKey};
 use crate::read::references::{nodes_at, text_at};
 use crate::tables::table_builder::Table;
 use crate::text::yaml::Node;
-use sim_eks::internal::Need;
-use sim_kernel::internal::SortedSet;
+use sim_eks::platform::Need;
+use sim_kernel::SortedSet;
 
 /// What one pod spec asks for.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -6,7 +6,7 @@ use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
 use super::resources::to_scenario_units;
 use crate::tables::table_builder::Table;
 use crate::text::quantity::show_memory;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The share of a node's memory by which a workload must exceed its requests to be blamed for it. It is an assumption.
 const BLAMED_EXCESS_MIN: f64 = 0.05;

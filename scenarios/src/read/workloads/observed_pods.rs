@@ -27,7 +27,7 @@ use super::registry::{
 use super::resources::fill_defaults;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Item;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// A pod in a cluster dump.
 #[derive(Clone, Debug)]

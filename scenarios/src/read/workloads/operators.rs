@@ -37,10 +37,8 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use kafka_defaults::KafkaDefaults;
 use settings::OperatorSettings;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
-use sim_eks::objects::HOSTNAME_LABEL;
-use sim_eks::objects::{Defect, DefectKind, Severity};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::{Defect, DefectKind, Diagnostic, DiagnosticKind, HOSTNAME_LABEL, SettingGroup, Severity};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The `spec` fields that suggest that the operator of a custom resource creates pods.
 const FIELDS_IMPLYING_PODS: [&str; 8] =

@@ -19,9 +19,9 @@ use crate::known::heap::MaxHeap;
 use crate::tables::diagnostics::Impact;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
+use sim_kernel::duration_text::parse_compact_duration;
 
 /// The pod template of a workload.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ pub(crate) use super::addresses::Address as WorkloadAddress;
 use super::pod::is_generated_label;
 use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
 use super::selectors::{Labels, is_database_role_label};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The pods of one workload.
 #[derive(Debug)]

@@ -22,9 +22,8 @@ use super::storage::{StorageObjects, VolumeBinder};
 use super::{matches_kind_and_group, release_hooks, sidecar_injection};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Defect, DefectKind, Severity, ZONE_LABEL};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, Severity, ZONE_LABEL};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The kinds that affect pod templates, with their API groups.
 const KINDS: [(&str, &[&str]); 8] = [

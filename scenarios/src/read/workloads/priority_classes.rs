@@ -2,7 +2,7 @@
 
 use super::field_cursor::FieldCursor;
 use super::pod::{Pod, format_priority};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 #[derive(Debug)]
 struct ImportedPriorityClass {

@@ -5,7 +5,7 @@ use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::quantity::{show_cpu, show_memory};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The limits that a scenario's resource quota supports. Each is paired with the keys of a ResourceQuota's `spec.hard`
 /// that set this limit. If a ResourceQuota has several keys for one limit, the smallest value applies.

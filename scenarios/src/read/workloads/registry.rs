@@ -4,8 +4,8 @@ use super::buffered_diagnostics::display_name;
 use super::field_cursor::FieldCursor;
 use super::pod::Pod;
 use super::selectors::Selector;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 pub(crate) const DEFINED_TWICE_WARNING: &str = "defined twice; the last definition is used, as with kubectl apply";
 

@@ -4,7 +4,7 @@ use super::buffered_diagnostics::BufferedDiagnostics;
 use super::field_cursor::FieldCursor;
 use crate::text::quantity::show_cpu;
 use crate::text::typed_quantity::{MemoryRole, check_memory, show_checked_bytes};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The extended resource that a scenario calls `gpus`.
 pub(super) const GPU_RESOURCE: &str = "nvidia.com/gpu";

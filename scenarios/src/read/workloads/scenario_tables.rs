@@ -11,7 +11,7 @@ use crate::tables::account::Fate;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Entry;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The scenario keys that only some workload kinds support. Each is paired with the pod spec field that it comes from.
 const KIND_SPECIFIC_FIELDS: [(&str, &str); 3] = [

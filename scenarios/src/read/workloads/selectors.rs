@@ -4,7 +4,7 @@ use super::field_cursor::FieldCursor;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use sim_eks::plan::{NodeRequirement, Operator};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// Label values, by label key.
 pub(super) type Labels = SortedMap<String, String>;

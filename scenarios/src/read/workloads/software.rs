@@ -14,14 +14,13 @@ use super::addresses::{AddressResolver, DATA_STORE_PORTS};
 use super::pod::Pod;
 use super::registry::{WorkloadKey, WorkloadRegistry};
 use super::traffic::TrafficImporter;
-use crate::known::known_software::strip_image_tag;
-use crate::known::known_software::{Fact, ROWS, Row};
+use crate::known::known_software::{Fact, ROWS, Row, strip_image_tag};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Item;
 use matching::{Evidence, is_image_of};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The name of the `known.txt` row that the condition `@sentinel` looks for.
 const SENTINEL: &str = "Redis Sentinel";

@@ -29,10 +29,9 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 pub(super) use objects::{Claim, StorageObjects};
 use shared::{Backing, Driver, Mount};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::ZONE_LABEL;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, ZONE_LABEL};
 use sim_eks::plan::{NodeRequirement, Operator};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The warning for a PersistentVolumeClaim that will never be bound. kube-scheduler leaves the claim's pod Pending, and
 /// Karpenter launches no node for the pod (`ValidatePersistentVolumeClaims`).

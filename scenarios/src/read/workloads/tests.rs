@@ -1,5 +1,5 @@
 use super::WorkloadImporter;
-use crate::load::{Request, load};
+use crate::load::{Extras, Request, load_model};
 use crate::read::files::parse_objects;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
@@ -93,7 +93,8 @@ impl ImportResult {
         let head = "duration = \"1h\"\n[cluster]\nnode_groups = [{ name = \"general\", desired = 6, max = 9, instance_type = \"m5.4xlarge\" }]\n";
         std::fs::write(&file, format!("{head}{}", self.toml)).expect("failed to write a test file");
         let scenario = file.to_str().expect("the path is valid UTF-8");
-        let plan = load(&Request { scenario, cluster: None, sets: &[], still: false });
+        let plan = load_model(&Request { scenario, cluster: None, sets: &[], still: false }, Extras::default())
+            .map(|model| model.plan);
         plan.unwrap_or_else(|errors| panic!("{errors}\n{}", self.toml))
     }
 }

@@ -39,8 +39,8 @@ use config_maps::ConfigMaps;
 pub(super) use entry_points::TrafficControllerInfo;
 pub use entry_points::trim_istio_config;
 pub(crate) use entry_points::{RouteSummary, RouteTarget};
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 pub(crate) use sticky_sessions::is_sticky_annotation;
 
 /// A namespace and a name.

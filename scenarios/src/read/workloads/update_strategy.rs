@@ -10,7 +10,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Node};
 use crate::text::typed_quantity::is_informal_duration;
 use crate::text::yaml::IntOrPercent;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// The assumed delay until a user promotes a paused Argo Rollout.
 const MANUAL_PROMOTION_DELAY: &str = "1m";

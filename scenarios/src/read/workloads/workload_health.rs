@@ -9,7 +9,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The seconds for which a workload with starting pods may be unavailable. The value is an assumption.
 const UNAVAILABLE_MAX_S: i64 = 3_600;
@@ -81,7 +81,7 @@ impl WorkloadHealth {
             let mut defect =
                 Defect::new(kind, object, severity, format!("{shown} {predicate} ({})", reason.describe()));
             if kind == DefectKind::PendingPods && reason.may_lack_nodes() {
-                defect.settings.push(sim_eks::internal::SettingGroup::Nodes);
+                defect.settings.push(sim_eks::objects::SettingGroup::Nodes);
             }
             defect.reason = reason.name;
             diagnostics.add_defect(line, defect);

@@ -12,7 +12,7 @@ use super::rates::RequestFlows;
 use sim_eks::Model;
 use sim_eks::objects::{MeanAndPeak, MeasuredLoad};
 use sim_eks::plan::traffic::Demand;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::collections::BTreeMap;
 
 /// The resource usage of one pod. A resource that was not measured is `None`.

@@ -8,7 +8,7 @@ use super::workload_measurements;
 use sim_eks::Model;
 use sim_eks::objects::MeanAndPeak;
 use sim_eks::plan::traffic::Source;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The flow of requests from a model's traffic sources to the model's servers. Here, a server is an entry of
 /// `model.traffic.servers`: either a workload that handles requests, or a Service that selects several workloads.

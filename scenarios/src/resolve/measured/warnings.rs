@@ -5,13 +5,12 @@ use super::{AT_PEAK, measured_workloads};
 use crate::text::quantity::show_memory;
 use sim_eks::Model;
 use sim_eks::fault::{Effect, Target};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, NoteTopic, short_list};
-use sim_eks::objects::{CpuBasis, MeasuredLoad, MeasuredWorkload};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{CpuBasis, Diagnostic, DiagnosticKind, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::Change;
 use sim_eks::quantity::show_duration;
-use sim_eks::spec::{Spec, StepSpec};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_eks::spec::{NoteTopic, Spec, StepSpec};
+use sim_kernel::{CompactSort, SimDuration, SortedMap};
 
 /// The factor by which a scenario's load may exceed the measured load without causing a warning. The value is an
 /// assumption.

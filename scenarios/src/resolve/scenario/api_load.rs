@@ -5,13 +5,11 @@ use super::parameter_values::ResolvedParameters;
 use super::traffic::values::{read_request_rate, reject};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::api_op::Level;
-use sim_eks::internal::{
-    ClusterSize, ControlPlaneDemand, Diagnostic, DiagnosticKind, FlowControl, RequestStream, control_plane_parameters,
-};
-use sim_eks::objects::MeasuredLoad;
-use sim_eks::objects::{ApiLoad, ApiRequests};
+use sim_eks::objects::{ApiLoad, ApiRequests, Diagnostic, DiagnosticKind, MeasuredLoad};
 use sim_eks::plan::WorkloadCall;
+use sim_eks::preflight::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::quantity::Tier;
+use sim_eks::state_machines::FlowControl;
 use sim_eks::{Model, Parameters};
 
 /// The fewest API servers of an EKS cluster. Source: aws/aws-eks-best-practices, reliability/controlplane.adoc.

@@ -5,7 +5,7 @@
 //! It gives node groups only a rough size. Settings of the cluster that follow `--set architecture` apply to its result.
 
 mod draft;
-pub(crate) mod fargate;
+pub mod fargate;
 mod network;
 mod nodes;
 mod support;
@@ -18,7 +18,7 @@ use crate::tables::set_overrides::{self, KeyOverride, NODES_KEY};
 use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::truncated_input;
 use draft::Draft;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::{Model, Plan};
 
 /// The validation reports what is wrong with the input.

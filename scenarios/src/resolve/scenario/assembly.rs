@@ -18,7 +18,7 @@ use super::{
 };
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::import_notes;
-use sim_eks::internal::Diagnostic;
+use sim_eks::objects::Diagnostic;
 use sim_eks::plan::{Client, Cluster, Creation, CreationOptions, Modes};
 use sim_eks::quantity::show_duration;
 use sim_eks::{Model, Plan};

@@ -9,8 +9,7 @@ use super::workload::{read_settings, read_tolerations};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::AutoscalerPods;
+use sim_eks::objects::{AutoscalerPods, Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     AutoscalerKind, Cluster, CreationOptions, NodeAutoscaler, NodeRequirement, Operator, PlannedWorkload,
     SYSTEM_CLUSTER_CRITICAL, Toleration,

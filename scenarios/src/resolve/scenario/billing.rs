@@ -5,7 +5,7 @@ use super::traffic::values::read_percent_fraction;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::plan::AwsService;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Call this once the traffic is resolved.
 pub(super) fn resolve(file: &Fields, settings: &ResolvedParameters, model: &mut Model, errors: &mut Errors) {

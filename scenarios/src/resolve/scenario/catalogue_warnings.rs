@@ -3,9 +3,9 @@
 
 use crate::known::catalogue::VERSIONS_OF_EKS;
 use sim_eks::Parameters;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Change, Cluster, Step, Support};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 pub(crate) fn version_support_warning(cluster: &Cluster, parameters: &Parameters) -> Option<Diagnostic> {
     let (version, day) = (cluster.version, parameters.cost.date);

@@ -1,20 +1,18 @@
 //! Reads a scenario's inline `[cluster]` table.
 
-use super::allocatable;
-use super::fargate;
-use super::network;
 use super::parameter_values::CONTROL_PLANE_ZONES;
+use super::{allocatable, fargate, network};
 use crate::known::catalogue::{self, InstanceType, Region, VERSIONS, VERSIONS_OF_EKS};
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, quoted};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::VersionRule;
 use sim_eks::plan::{
     AmiFamily, CapacityTypeMix, Cluster, FargateProfile, KubernetesVersion, Network, NodeGroup, Offering, Taint,
     TaintEffect, Zone, ZoneId,
 };
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::collections::BTreeMap;
 
 /// Reads a scenario's `[cluster]` table. Returns `None` if the Region, the version or the zones are invalid. The rest

@@ -5,7 +5,7 @@ use super::traffic::values::read_request_rate;
 use crate::known::add_ons::{self, COREDNS_REPLICAS};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::offered;
+use sim_eks::preflight::offered;
 
 const ORIGIN: &str = "CoreDNS's measured queries";
 

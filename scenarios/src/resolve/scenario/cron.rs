@@ -1,7 +1,7 @@
 //! Parses and evaluates the five-field cron schedules of CronJobs and NodePool disruption budgets.
 
 use super::wall_clock::{CalendarTime, WallClock};
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_kernel::duration_text::parse_compact_duration;
 use sim_kernel::{SimDuration, SimTime};
 use std::ops::{Range, RangeInclusive};
 

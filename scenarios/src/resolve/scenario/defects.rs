@@ -2,18 +2,19 @@
 
 use super::traffic::values::read_percent_fraction;
 use crate::known::audience::is_user_facing;
+use crate::known::former_names::{self, Accepted};
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::import_notes::{read_settings, write_settings};
 use crate::tables::set_overrides::KeyOverride;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, PoolSettings, SettingGroup};
-use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Severity};
+use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Diagnostic, DiagnosticKind, SettingGroup, Severity};
 use sim_eks::plan::Change;
+use sim_eks::preflight::PoolSettings;
 use sim_eks::quantity::show_duration;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The fewest harmed requests in a window whose fraction says anything. The value is an assumption.
 pub(crate) const HARMED_REQUESTS_MIN: f64 = 5.0;
@@ -27,8 +28,6 @@ const SEVERITIES: [(Severity, &str); 3] =
 /// for such pods. A team that accepts one of the weaknesses accepts that status too.
 const KINDS_OF_RESTARTS: [&str; 4] = ["crash-loop", "oom-kill", "startup-margin", "liveness-probe"];
 const REASONS_OF_RESTARTS: [&str; 3] = ["CrashLoopBackOff", "OOMKilled", "Error"];
-/// The name that earlier releases gave to any service that was down for its pods' status.
-const FORMER_KIND: &str = "unavailable";
 
 /// Converts a defect to a scenario table. It applies from the minor version `since_version` of Kubernetes on.
 pub(crate) fn to_table(defect: &Defect, since_version: u32) -> Table {
@@ -189,8 +188,9 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
         accepted.into_iter().flatten().map(|entry| (entry.path.clone(), &entry.text)).collect();
     for defect in &mut defects {
         let restarts = KINDS_OF_RESTARTS.into_iter().filter(|_| REASONS_OF_RESTARTS.contains(&defect.reason.as_str()));
-        let others = restarts.chain([FORMER_KIND]).filter(|_| defect.kind == DefectKind::NotReady);
-        let others = others.chain(defect.is_of(DiagnosticKind::ClosedPort).then_some("security-group"));
+        let restarts = restarts.filter(|_| defect.kind == DefectKind::NotReady);
+        let kind = if defect.is_of_diagnostic() { &defect.reason } else { defect.kind.name() };
+        let others = restarts.chain(former_names::accepting(Accepted::Defect, kind).iter().copied());
         let mut names = std::iter::once(defect.name()).chain(others.map(|kind| format!("{kind}:{}", defect.object)));
         defect.accepted = names.find_map(|name| Some((*accepted.get(&name)?).clone()));
     }
@@ -201,7 +201,8 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
 
 /// A route, rule, subnet or add-on that seems to be missing may be among the settings that are not known.
 fn doubt_if_unknown(diagnostic: &mut Diagnostic, unknown: &[SettingGroup]) {
-    use {DiagnosticKind::*, SettingGroup::*};
+    use DiagnosticKind::*;
+    use SettingGroup::*;
     let (doubtful, settings): (_, &[_]) = match diagnostic.kind {
         ClosedPort => (DoubtfulFlow, &[Topology, Network, AllowedAddresses]),
         NoRoute | NodesCannotJoin => (DoubtfulFlow, &[Topology, Network]),
@@ -311,7 +312,7 @@ pub(crate) fn add_late(model: &mut Model, is_first: bool, added: impl IntoIterat
 /// Returns whether `object`, as `Kind/namespace/name`, is a workload that has no replicas and no autoscaler.
 fn is_stopped_workload(object: &str, model: &Model) -> bool {
     let Some(("Deployment" | "StatefulSet", name)) = object.split_once('/') else { return false };
-    sim_eks::internal::workloads_with_full_name(model, name).any(|index| {
+    sim_eks::plan::workloads_with_full_name(model, name).any(|index| {
         model.deployments.get(index).is_some_and(|it| it.replicas == 0) && !Spec::of(model).workload(index).has_hpa()
     })
 }

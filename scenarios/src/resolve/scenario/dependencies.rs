@@ -6,8 +6,8 @@ use super::traffic::values::{HOUR, MONTH, read_duration_in_range, read_time_dist
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::{did_you_mean, quoted, truncated_input};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Dependency, DependencyKind, Diagnostic, DiagnosticKind, InstanceZone};
 use sim_eks::plan::Cluster;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{dependency_measures, is_about_dependencies};

@@ -2,7 +2,7 @@
 
 use crate::tables::fields::Fields;
 use sim_eks::plan::PlannedWorkload;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The index of each workload in `Plan::deployments`.
 pub(super) struct DeploymentIndex(SortedMap<String, usize>);

@@ -2,17 +2,14 @@
 
 mod vpc;
 
-use super::SourcePositions;
-use super::{Hooks, Overrides, ScenarioSource, cluster, network};
+use super::{Hooks, Overrides, ScenarioSource, SourcePositions, cluster, network};
 use crate::tables::fields::{Errors, validate_table};
 use crate::tables::format;
 use crate::tables::set_overrides::{self, KeyOverride, NODES_KEY};
-use crate::tables::tree::Entry;
-use crate::tables::tree::{Item, Line, Node, map_source_lines};
+use crate::tables::tree::{Entry, Item, Line, Node, map_source_lines};
 use crate::tables::trust::{Difference, Merge, resize};
 use crate::text::problem::{InputErrors, quoted, truncated_input};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::VpcFacts;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, VpcFacts};
 use sim_eks::plan::{Cluster, CreationOptions};
 use std::path::Path;
 

@@ -2,8 +2,7 @@
 
 use crate::known::library::applications;
 use sim_eks::Plan;
-use sim_eks::internal::NoteTopic;
-use sim_eks::spec::Spec;
+use sim_eks::spec::{NoteTopic, Spec};
 
 /// Returns whether the pods of a plan were generated, because its input has none.
 pub fn has_example_pods(plan: &Plan) -> bool {

@@ -5,7 +5,7 @@ use super::{Overrides, ScenarioSource, traffic};
 use crate::tables::tree::{Item, Line};
 use crate::tables::{set_overrides, user_input};
 use crate::text::problem::InputErrors;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The keys and parameters that the user's input sets explicitly, before defaults are applied.
 pub(crate) struct ExplicitInput {

@@ -6,7 +6,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::typed_quantity::parse_typed_memory;
 use sim_eks::{Model, Plan};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// Sets the size of each image that has none, if `image_sizes` lists the image or another tag of its repository.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {

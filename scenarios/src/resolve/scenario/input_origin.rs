@@ -2,7 +2,7 @@
 
 use super::{Overrides, ScenarioSource};
 use crate::tables::tree::Item;
-use sim_eks::internal::{Diagnostic, Guess, InputOrigin};
+use sim_eks::objects::{Diagnostic, Guess, InputOrigin};
 use std::path::{Component, Path};
 
 /// `diagnostics` are those that the model has kept.

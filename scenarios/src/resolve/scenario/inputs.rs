@@ -9,7 +9,9 @@ use crate::tables::tree::Item;
 use crate::tables::{format, set_overrides, tree};
 use crate::text::problem::{InputError, InputErrors};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Memo, NoteTopic};
+use sim_eks::model::Memo;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::spec::NoteTopic;
 use std::path::{Path, PathBuf};
 
 /// The tables that the importer has built from the user's files, with source positions. These tables are merged into

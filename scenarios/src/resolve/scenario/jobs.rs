@@ -10,11 +10,10 @@ use super::workload::{read_priority, read_resource_requests, read_tolerations};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::typed_quantity::parse_percent;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::Value;
 use sim_eks::plan::{Job, PlannedWorkload, PodStart, WorkloadSettings};
-use sim_kernel::internal::SortedSet;
-use sim_kernel::{Distribution, SimDuration, SimTime};
+use sim_kernel::{Distribution, SimDuration, SimTime, SortedSet};
 
 /// The upper limit for the mean run time of a Job's pod, in seconds: one year. A longer run time is probably a typo.
 const MEAN_RUN_TIME_MAX_S: f64 = 31_536_000.0;

@@ -8,14 +8,15 @@
 //! two differ, the objective's cell in `result.json` has `service.recovery` as its `measure`.
 
 use super::{ScenarioSource, objectives};
+use crate::known::former_names::DURATION;
 use crate::known::library::library;
 use crate::tables::fields::Fields;
 use crate::tables::set_overrides::KeyOverride;
 use sim_eks::Model;
-use sim_eks::internal::HarmKind;
 use sim_eks::objects::Severity;
+use sim_eks::record::HarmKind;
 use sim_kernel::SimDuration;
-use sim_study::internal::FAILING_FRACTION_MAX;
+use sim_study::FAILING_FRACTION_MAX;
 
 fn is_in_library(source: &ScenarioSource) -> bool {
     library().iter().any(|built_in| built_in.text == source.text)
@@ -60,7 +61,7 @@ fn assumed_fault_durations(file: &Fields, overrides: &[KeyOverride], is_in_libra
     let mut assumed = Vec::new();
     for (index, fault) in file.tables("faults").into_iter().flatten().enumerate() {
         let is_set = overrides.iter().any(|set| match &set.segments[..] {
-            [list, entry, key] if list == "faults" && (key == "duration" || key == "lasts") => {
+            [list, entry, key] if list == "faults" && DURATION.contains(&key.as_str()) => {
                 *entry == index.to_string() || Some(entry) == fault.text("name") || entry == "*"
             }
             _ => false,
@@ -76,7 +77,7 @@ fn assumed_fault_durations(file: &Fields, overrides: &[KeyOverride], is_in_libra
 fn rests_on_assumption(harm: HarmKind, model: &Model) -> bool {
     match harm {
         HarmKind::FailedLookups => !model.is_stated("coredns.names_per_second"),
-        HarmKind::LockedOutClient => model.has_diagnostic(sim_eks::internal::DiagnosticKind::AssumedClients),
+        HarmKind::LockedOutClient => model.has_diagnostic(sim_eks::objects::DiagnosticKind::AssumedClients),
         // No file says how long a bare pod runs, so it is only assumed to be still at work when an incident starts.
         HarmKind::LostBarePod => sim_eks::spec::Spec::of(model).steps().next().is_some(),
         _ => false,

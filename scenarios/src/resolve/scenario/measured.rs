@@ -6,10 +6,10 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use crate::text::typed_quantity::parse_typed_memory;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::{
+    CpuBasis, Diagnostic, DiagnosticKind, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload,
+};
+use sim_kernel::{SimDuration, SortedMap};
 
 /// Adds the `[[measured]]` tables to the model. Call this function after the traffic has been added to the model.
 pub(super) fn resolve(file: &Fields, load: Option<MeasuredLoad>, model: &mut Model, errors: &mut Errors) {

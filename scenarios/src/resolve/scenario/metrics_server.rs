@@ -4,8 +4,8 @@
 
 use crate::tables::fields::Fields;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Effect, ListStyle, short_list};
-use sim_eks::objects::Metric;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, Effect, Metric};
 use sim_eks::plan::CreationOptions;
 use sim_eks::spec::Spec;
 

@@ -10,12 +10,12 @@ use super::cluster::cluster_zone_names;
 use crate::tables::fields::{Errors, Fields, LocatedText, unknown_name_message};
 use crate::text::problem::quoted;
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     AwsService, Client, ClientLocation, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode,
     Network, NodeGroup, Peer, Rule, Subnet, VpcLayout,
 };
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::net::IpAddr;
 use unknown_settings::UnknownSettings;
 

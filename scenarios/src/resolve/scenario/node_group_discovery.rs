@@ -24,8 +24,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::quantity;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{GroupDiscovery, NodeTemplate};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, GroupDiscovery, NodeTemplate};
 use sim_eks::plan::{AutoscalerKind, NodeGroup, Taint, TaintEffect};
 use std::collections::BTreeMap;
 

@@ -8,12 +8,12 @@ use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use requirements::{RequirementKind, allows_zone, offering_filter, requirement_kind};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, NodeLifetime};
-use sim_eks::objects::{LOCAL_NVME_LABEL, canonical_label};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, LOCAL_NVME_LABEL, canonical_label};
 use sim_eks::plan::{
     AmiFamily, Cluster, Consolidation, KubernetesVersion, Network, NodeGroup, NodePool, NodeRequirement, Offering,
     Operator, Taint, TaintEffect, ZoneId,
 };
+use sim_eks::platform::NodeLifetime;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;

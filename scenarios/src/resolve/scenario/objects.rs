@@ -21,7 +21,7 @@ use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{PodSelector, Workload};
 use sim_eks::plan::{NodeRequirement, Operator};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Adds the Kubernetes objects to `model.objects`, and adds notes about those objects to `model.plan`. Call this
 /// function after every part of the plan except the traffic has been read.

@@ -10,11 +10,10 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use crate::text::quantity::parse_milli_units;
 use crate::text::typed_quantity::{kubernetes_cpu, kubernetes_memory};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::Node;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, Node};
 use sim_eks::plan::{Cluster, NodeGroup, Offering};
 use sim_eks::quantity::{Resources, counted};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 const SCALED_IN: &str = "the group's desired size is smaller";
 

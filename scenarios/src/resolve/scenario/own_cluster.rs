@@ -10,7 +10,7 @@
 //! because those do not include an eksctl file.
 
 pub(super) mod assumed_objectives;
-pub(crate) mod clients;
+pub mod clients;
 pub(super) mod examples;
 mod pinned_amis;
 pub(super) mod requirements;
@@ -23,7 +23,7 @@ use crate::tables::tree::{Item, Node};
 use crate::text::problem::{InputError, InputErrors, quoted};
 use examples::AdaptedScenario;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Bound, Objective};
 use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;

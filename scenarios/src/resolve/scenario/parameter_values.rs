@@ -7,12 +7,11 @@ use crate::tables::set_overrides;
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, nearest, quoted, truncated_input};
 use crate::text::word_search::related_names_hint;
-use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::{declaration, tier_settings_in};
 use sim_eks::plan::{Cluster, KubernetesVersion, Setting};
 use sim_eks::quantity::Placement;
-use sim_eks::{DECLARATIONS, Parameters, Plan, ValueError};
+use sim_eks::{DECLARATIONS, Model, Parameters, Plan, ValueError};
 use std::path::{Path, PathBuf};
 
 /// The number of zones that the control plane runs in. These zones come first in a cluster's list of zones.
@@ -210,7 +209,7 @@ impl ResolvedParameters {
     pub fn remove_jitter(&mut self, notes: &mut Vec<Diagnostic>) {
         self.parameters = self.parameters.clone().still();
         let text = "every distribution is replaced by its median, and jitter is disabled".to_owned();
-        notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "--still", "parameters", text));
+        notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "--no-jitter", "parameters", text));
     }
 
     /// Reports a problem that involves the parameters in `paths`. The error points to the source of the parameter that

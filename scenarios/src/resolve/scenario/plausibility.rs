@@ -3,7 +3,7 @@
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::format::NORMAL_OPERATION;
 use crate::text::typed_quantity::{MemoryRole, check_latency_target, check_memory};
-use sim_eks::internal::Diagnostic;
+use sim_eks::objects::Diagnostic;
 
 /// The lists whose entries describe pods, with the kind of object that an entry is by default.
 const WORKLOAD_LISTS: [(&str, &str); 3] =

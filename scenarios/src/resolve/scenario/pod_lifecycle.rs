@@ -8,8 +8,7 @@ use crate::text::typed_quantity::parse_typed_memory;
 use sim_eks::plan::{Image, InitContainer, PlannedWorkload, PodStart, PodStop, Readiness, Registry};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_eks::{Model, Plan};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimDuration, SortedMap};
 
 /// The default period of a readiness probe. Source: Kubernetes API, SetDefaults_Probe, documented.
 const DEFAULT_PROBE_PERIOD: SimDuration = SimDuration::from_secs(10);

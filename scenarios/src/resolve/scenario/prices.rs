@@ -1,7 +1,7 @@
 //! Sets the instance prices of a cluster to the prices in its AWS Region.
 
 use crate::known::catalogue;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Cluster;
 
 /// Sets the price of every offering to its price in the cluster's Region. Also adds a note about instance types that

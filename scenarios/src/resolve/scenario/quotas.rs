@@ -5,7 +5,7 @@ use crate::known::platform_limits::PlatformLimit;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use std::collections::BTreeMap;
 
 /// The classes of instance that have a quota of their own, as the scenario names them.

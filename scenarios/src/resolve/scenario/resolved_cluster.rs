@@ -3,11 +3,10 @@
 //! This is the slowest step of loading a cluster with NodePools. It does not depend on faults, changes or workloads, so
 //! the incidents and remedies of a study start from the result for their cluster.
 
-use super::observed_nodes;
-use super::{network, node_pools, prices};
+use super::{network, node_pools, observed_nodes, prices};
 use crate::tables::fields::{Errors, Fields};
-use sim_eks::internal::{Diagnostic, Memo};
-use sim_eks::objects::Node;
+use sim_eks::model::Memo;
+use sim_eks::objects::{Diagnostic, Node};
 use sim_eks::parameters::VpcCniParameters;
 use sim_eks::plan::Cluster;
 use std::path::PathBuf;

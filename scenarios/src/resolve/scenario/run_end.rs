@@ -5,7 +5,7 @@
 
 use super::DURATION_MAX;
 use crate::tables::fields::{Errors, Fields};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 

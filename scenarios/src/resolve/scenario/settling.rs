@@ -6,7 +6,8 @@
 
 use crate::tables::fields::Fields;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, settled_sizes};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::run::settled_sizes;
 
 const KEY: &str = "settled";
 

@@ -7,7 +7,7 @@ use crate::known::catalogue::{self, instance_type};
 use crate::tables::tree::{self, Item, Node};
 use crate::text::typed_quantity::{parse_typed_cpu, parse_typed_memory};
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The scenario key that asks for a stand-in.
 pub(super) const KEY: &str = "stand_in_cluster";

@@ -27,15 +27,13 @@ use network::{
     read_vpc_endpoint_loss, read_zone_latency,
 };
 use sim_eks::Parameters;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::EtcdFailure;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, EtcdFailure};
 use sim_eks::plan::{
     Change, Client, Cluster, NodeGroup, PlannedWorkload, Step, StsFailureMode, Webhook, WebhookFailureMode,
     WorkloadClient,
 };
 use sim_eks::quantity::show_duration;
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 pub(crate) use targets::resolve_target_deployment;
 use targets::{
     read_instance_filter, read_target_fraction, resolve_eligible_node_group, resolve_target_client,
@@ -252,7 +250,7 @@ fn read_change(
             lasts: duration,
         }),
         "node.taint" => chaos::read_taint_fault(fields, context, duration, errors),
-        // For compatibility with the released API, a `node.stop` that selects nodes only by zone becomes
+        // A `node.stop` that selects nodes only by zone is stored as
         // `Change::NodeLoss`. The engine treats that change exactly like `ChaosFault::Stop`.
         "node.stop" if fields.has("zone") && !fields.has("node_group") && !fields.has("count") => {
             let zone = resolve_target_zone(fields, context.cluster, context.cluster.zones.len(), errors)?;

@@ -4,7 +4,7 @@ use super::ScenarioSource;
 use crate::resolve::pod_trace::{self, Window};
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
-use sim_eks::internal::Diagnostic;
+use sim_eks::objects::Diagnostic;
 use sim_eks::plan::{PlannedWorkload, PodTrace};
 use sim_kernel::{SimDuration, SimTime};
 use std::path::{Path, PathBuf};

@@ -58,13 +58,13 @@ use operations::Operations;
 use proxies::{PathResolver, Proxies};
 use sim_eks::Model;
 use sim_eks::fault::{Effect, Target};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, RequestPaths};
 use sim_eks::measures::requests::Requester;
-use sim_eks::objects::ClientDial;
+use sim_eks::model::RequestPaths;
+use sim_eks::objects::{ClientDial, Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::record::{is_about_requests, is_about_service_time_lost, traffic_measures};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::Path;
 use target_directory::TargetDirectory;
 

@@ -6,9 +6,8 @@ use crate::tables::set_overrides::{self, KeyOverride};
 use crate::tables::tree::{Item, Line, Node};
 use crate::tables::variant_lists::{DroppedEntries, dropped_entries, merge_lists};
 use crate::text::problem::{InputError, quoted};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::plan::{Network, Plan, Variant};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Network, Note, NoteKind, Plan, Variant};
 use std::collections::BTreeMap;
 
 /// The maximum number of variants. More variants are hard to compare side by side, so they call for a parameter sweep.

@@ -3,11 +3,10 @@
 
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
-use sim_eks::Model;
-use sim_eks::Plan;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::show_duration;
+use sim_eks::{Model, Plan};
 use sim_kernel::{SimDuration, SimTime};
 
 const WARM_UP_KEY: &str = "warm_up";

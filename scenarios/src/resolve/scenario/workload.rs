@@ -4,26 +4,22 @@
 pub(super) mod containers;
 
 use super::cluster::{parse_taint_effect, string_map_of};
-use super::network;
-use super::pod_lifecycle;
 use super::run_end::RunEnd;
-use super::scheduling;
-use crate::tables::fields::validate_table;
-use crate::tables::fields::{Errors, Fields, unknown_name_message};
+use super::{network, pod_lifecycle, scheduling};
+use crate::tables::fields::{Errors, Fields, unknown_name_message, validate_table};
 use crate::tables::set_overrides::implicit_entries::COREDNS_TOML;
 use crate::tables::tree;
 use crate::text::problem::quoted;
 use crate::text::quantity::show_memory;
 use crate::text::typed_quantity::parse_percent;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     Amount, Client, ClientLocation, Cluster, DaemonSet, DisruptionBudget, ExternalClient, HpaSettings, NodeGroup,
     PlannedWorkload, PodMemory, PodStart, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL, Selection, TaintEffect,
     Toleration, WorkloadCall, WorkloadClient, WorkloadKind, WorkloadSettings,
 };
 use sim_eks::quantity::{Resources, counted};
-use sim_kernel::internal::SortedSet;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedSet};
 use std::collections::BTreeMap;
 
 /// The default number of generated pods per node.

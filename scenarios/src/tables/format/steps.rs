@@ -8,8 +8,8 @@ mod faults;
 
 use super::IfAbsent::{Default, Derived, Required};
 use super::ValueType::*;
-use super::aliases::{DURATION, key_with_alias};
-use super::{COUNT_MAX, Key, TableSchema, key};
+use super::{COUNT_MAX, Key, TableSchema, key, key_with_alias};
+use crate::known::former_names::DURATION;
 pub(crate) use changes::CHANGE_KINDS;
 pub(crate) use faults::FAULT_KINDS;
 

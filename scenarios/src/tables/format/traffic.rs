@@ -2,8 +2,8 @@
 
 use super::IfAbsent::{Default, Derived, Required};
 use super::ValueType::*;
-use super::aliases::{DURATION, key_with_alias};
-use super::{IfAbsent, Key, TableSchema, calls, key};
+use super::{IfAbsent, Key, TableSchema, calls, key, key_with_alias};
+use crate::known::former_names::DURATION;
 
 const NAMESPACE: Key = key("namespace", Text, Default("default"), "The namespace.");
 const RETRIES: Key =

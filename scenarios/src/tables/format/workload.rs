@@ -2,10 +2,13 @@
 
 use super::IfAbsent::{Default, Derived, Required};
 use super::ValueType::*;
-use super::aliases::{TOLERATION_SECONDS, key_with_alias};
 use super::selector::SELECTOR_EXPRESSIONS;
 use super::traffic::PROBE;
-use super::{COUNT_MAX, Key, TableSchema, calls, controllers, key, pod_autoscalers, pod_template, proxies, software};
+use super::{
+    COUNT_MAX, Key, TableSchema, calls, controllers, key, key_with_alias, pod_autoscalers, pod_template, proxies,
+    software,
+};
+use crate::known::former_names::TOLERATION_SECONDS;
 
 const PRIORITY: Key = key(
     "priority",

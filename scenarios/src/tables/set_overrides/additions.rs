@@ -7,10 +7,11 @@
 use super::{
     KeyOverride, child_mut, get_or_create_subtable, insert_value, parse_typed_value, set_source_line_recursively,
 };
+use crate::known::former_names::DURATION;
 use crate::tables::format::{CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, IfAbsent, Key, TableSchema};
 use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::{quoted, truncated_input};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
 use std::path::PathBuf;
@@ -308,7 +309,7 @@ fn expected_recovery_time(step: &Item, scenario: &Item) -> SimDuration {
     let repeating = SimDuration::from_nanos(length(step, "every").as_nanos().saturating_mul(repetitions));
     let is_rolling = step.text("kind").is_some_and(|kind| ROLLING_STEP_KINDS.contains(&kind));
     let recovery = if is_rolling { ROLLING_UPDATE_RECOVERY_PERIOD } else { RECOVERY_PERIOD };
-    let duration = length(step, "duration").max(length(step, "lasts"));
+    let duration = DURATION.map(|key| length(step, key)).into_iter().fold(SimDuration::ZERO, Ord::max);
     [repeating, duration, recovery].into_iter().fold(start, saturating_sum)
 }
 

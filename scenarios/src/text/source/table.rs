@@ -16,7 +16,8 @@ pub(crate) use time::{TimeFormatDetector, TimeParser, is_date, is_time_of_day, p
 
 use crate::text::problem::{InputError, expected_found_message, quoted, truncated_input};
 use csv::{ReaderBuilder, StringRecord};
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
 use std::path::Path;
 
 /// The number of errors after which reading stops.

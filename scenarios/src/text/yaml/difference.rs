@@ -1,7 +1,7 @@
 //! Names the values in which two documents differ, without quoting any.
 
 use super::{Node, Value};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 fn add_scalars<'n>(path: String, node: &'n Node, found: &mut SortedMap<String, Vec<&'n str>>) {
     match &node.value {

@@ -5,8 +5,8 @@ use crate::tables::fields::type_name;
 use crate::tables::format::{CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, IfAbsent, Key, SCENARIO, ValueType};
 use crate::tables::set_overrides::{NODES_KEY, split_key_path};
 use crate::text::problem::nearest;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::{CompactSort, SortedSet};
 
 /// The most keys of one name that are described in full.
 const DESCRIBED_MAX: usize = 3;

@@ -6,8 +6,7 @@
 //! Kustomize applies a Component before the `namespace` field of the kustomization that uses it. So each patch has a
 //! target, which names a namespace only where that is needed to tell two objects apart.
 
-use super::{COMPONENT, COPY, Patches, SIGNATURE};
-use super::{allow_list, sources};
+use super::{COMPONENT, COPY, Patches, SIGNATURE, allow_list, sources};
 use crate::tables::manifests::Manifests;
 use crate::tables::manifests::value::{Value, map};
 use sim_eks::quantity::counted;

@@ -12,7 +12,7 @@ use super::{Patches, SIGNATURE, sources, unified_diff};
 use crate::tables::manifests::value::Value;
 use crate::tables::manifests::{Manifest, Manifests, ValuesPlace};
 use file::ManifestFile;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::{Path, PathBuf};
 
 /// The name of the output file that holds the unified diff for the user's plain manifests.

@@ -355,7 +355,7 @@ fn coredns_step(key: &str, value: &str, model: &Model) -> Option<Instructions> {
                 command,
             ));
         }
-        "toleration_seconds" | "evicted_after" => {
+        "toleration_seconds" => {
             let unit = if value.parse::<u64>().is_ok() { "s" } else { "" };
             format!("tolerations of {value}{unit} for not-ready and unreachable nodes")
         }

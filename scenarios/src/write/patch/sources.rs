@@ -5,7 +5,7 @@ use super::kustomize::{ChangedObject, component_of, file_stem};
 use super::{BY_SOURCE, HELM_VALUES, POST_RENDERER, Patches, SIGNATURE, chart_values, helm_values};
 use crate::tables::manifests::value::Value;
 use crate::tables::manifests::{Manifest, Manifests, RenderedSource, ValuesPlace};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::PathBuf;
 
 /// The labels and annotations that name an object's Helm release.
@@ -41,8 +41,7 @@ pub struct SourcePatches {
     pub objects: Vec<String>,
     /// The kustomization or values file to edit, if ekssim rendered the source itself.
     pub source_file: Option<PathBuf>,
-    /// What is known about the values. Not part of the API.
-    #[doc(hidden)]
+    /// What is known about the values.
     pub values: ValuesPatch,
 }
 

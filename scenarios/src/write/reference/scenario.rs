@@ -5,7 +5,7 @@ use super::escape_cell;
 use crate::tables::format::{
     CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, IfAbsent, Key, SCENARIO, TIMING_KEYS, TableSchema, ValueType,
 };
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::collections::VecDeque;
 
 const INTRODUCTION: &str = "# Scenario files

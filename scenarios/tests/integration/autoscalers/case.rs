@@ -8,7 +8,7 @@ use sim_eks::Model;
 use std::fs;
 use toml::de::{DeTable, DeValue};
 
-const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/autoscalers");
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/autoscalers");
 /// The keys that are allowed in a scenario file, but not in a file that is imported with `-f`.
 const SCENARIO_ONLY_KEYS: [&str; 3] = ["duration", "faults", "changes"];
 

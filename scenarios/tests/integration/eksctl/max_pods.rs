@@ -1,7 +1,8 @@
 //! A node's `maxPods`, as determined by EKS, its AMIs, the VPC CNI and the eksctl file.
 
 use super::{cluster_config, data_path, note_locations, parse_valid};
-use scenarios::{Request, load};
+use crate::load;
+use scenarios::Request;
 use sim_eks::Plan;
 use sim_eks::plan::NoteKind;
 

@@ -1,8 +1,9 @@
 //! Kubernetes versions and control plane settings.
 
 use super::{cluster_config, data_path, note_locations, parse_valid};
+use crate::load;
+use scenarios::Request;
 use scenarios::eksctl::parse;
-use scenarios::{Request, load};
 use sim_eks::Plan;
 use sim_eks::plan::NoteKind;
 use sim_eks::quantity::Tier;

@@ -1,7 +1,8 @@
 //! Windows nodes are reported as not modelled, and do not run Linux pods.
 
 use super::{cluster_config, note_locations, parse_valid};
-use scenarios::{Request, load};
+use crate::load;
+use scenarios::Request;
 use sim_eks::Run;
 use sim_eks::plan::NoteKind;
 use sim_study::ReplicableModel;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 fn test_data_path(relative: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/kubernetes").join(relative)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/kubernetes").join(relative)
 }
 
 fn read(relative: &str) -> String {

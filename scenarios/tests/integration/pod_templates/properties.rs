@@ -92,7 +92,7 @@ proptest! {
         let again = import_text("app.toml", &first.scenario());
         prop_assert_eq!(again.scenario(), first.scenario());
         let [first, again] = [first, again].map(|imported| {
-            load_model_at_rest(&imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
+            load_at_rest(&imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
         });
         prop_assert_eq!(first.hash(), again.hash());
     }

@@ -10,7 +10,7 @@ use super::plan_builder::{
 use super::{EKS_STATE, nat_gateway_zones};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use scenarios::{Comparison, Filenames, Imported, load_model_at_rest};
+use scenarios::{Comparison, Filenames, Imported, load_at_rest};
 use serde_json::{Value, json};
 use sim_eks::Model;
 use std::path::PathBuf;
@@ -31,8 +31,8 @@ fn try_compare(before: &[&str], after: &[&str], shared: &[&str]) -> Result<Compa
     });
     let shared = Filenames { paths: &shared, ..Filenames::default() };
     let compared = match before.is_empty() {
-        true => Comparison::of_plan(&after[0], &shared),
-        false => Comparison::of_inputs(&before, &after, &shared),
+        true => Comparison::of_plan(&after[0], &(&shared).into()),
+        false => Comparison::of_inputs(&before, &after, &(&shared).into()),
     };
     assert!(!format!("{compared:?}").contains("planted"));
     compared.map_err(|errors| errors.to_string())
@@ -73,7 +73,7 @@ fn assert_changes_apply_alone_and_together(comparison: Comparison) -> Comparison
 
 fn load_model(imported: Option<&Imported>) -> Model {
     let imported = imported.expect("a side");
-    load_model_at_rest(imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
+    load_at_rest(imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
 }
 
 fn change_summaries(comparison: &Comparison) -> Vec<&str> {

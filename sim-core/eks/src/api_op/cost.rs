@@ -43,10 +43,10 @@ pub enum Resource {
 
 impl Resource {
     /// Number of resources.
-    pub const COUNT: usize = 6;
+    pub(crate) const COUNT: usize = 6;
 
     /// All resources, in index order.
-    pub const ALL: [Resource; Resource::COUNT] = [
+    pub(crate) const ALL: [Resource; Resource::COUNT] = [
         Resource::Pods,
         Resource::Nodes,
         Resource::Leases,
@@ -58,7 +58,7 @@ impl Resource {
 
 impl Caller {
     /// Whether the client uses protobuf, as built-in components do. Other clients use JSON.
-    pub fn speaks_protobuf(self) -> bool {
+    pub(crate) fn speaks_protobuf(self) -> bool {
         !matches!(self, Caller::External(_) | Caller::Workload(_))
     }
 }
@@ -66,7 +66,7 @@ impl Caller {
 impl ApiOp {
     /// Returns the Kubernetes verb.
     #[inline]
-    pub fn verb_kind(self) -> Verb {
+    pub(crate) fn verb_kind(self) -> Verb {
         match self {
             ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::Exec(_) => Verb::Get,
             ApiOp::ReadMetrics(_) | ApiOp::Workload(InClusterCall::Get, _) => Verb::Get,
@@ -127,7 +127,7 @@ impl ApiOp {
 
     /// Returns the kind of object that the operation acts on.
     #[inline]
-    pub fn resource(self) -> Resource {
+    pub(crate) fn resource(self) -> Resource {
         match self {
             ApiOp::RenewLease(_)
             | ApiOp::RenewLeadership(..)
@@ -165,7 +165,7 @@ impl ApiOp {
     /// Returns the size in bytes of one object of the operation's resource type. The simulator assumes that an object
     /// has the same size in etcd as in JSON.
     #[inline]
-    pub fn object_bytes(self, parameters: &Parameters) -> u64 {
+    pub(crate) fn object_bytes(self, parameters: &Parameters) -> u64 {
         let bytes = &parameters.object_bytes;
         match self.resource() {
             Resource::Pods => bytes.pod,
@@ -179,7 +179,7 @@ impl ApiOp {
 
     /// Whether the operation removes an object from etcd. This is false for [`ApiOp::DeletePod`], because a graceful
     /// deletion only updates the pod.
-    pub fn deletes(self) -> bool {
+    pub(crate) fn deletes(self) -> bool {
         self.verb_kind() == Verb::Delete && !matches!(self, ApiOp::DeletePod(..))
     }
 
@@ -200,7 +200,7 @@ impl ApiOp {
 
     /// Returns the same CPU time as [`ApiOp::cpu`], but without the time for compression. Use it for streamed
     /// responses, which are never compressed.
-    pub fn cpu_uncompressed(
+    pub(crate) fn cpu_uncompressed(
         self,
         caller: Caller,
         (objects, bytes): (u64, u64),

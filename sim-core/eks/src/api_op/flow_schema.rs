@@ -112,7 +112,7 @@ pub enum FlowSchema {
 impl FlowSchema {
     /// Returns the first flow schema that matches a request.
     #[inline]
-    pub fn of(user: User, verb: Verb, resource: Resource) -> Self {
+    pub(crate) fn of(user: User, verb: Verb, resource: Resource) -> Self {
         let is_leader_election =
             resource == Resource::Leases && matches!(verb, Verb::Get | Verb::Create | Verb::Update);
         match user {
@@ -136,7 +136,7 @@ impl FlowSchema {
 
     /// Returns the priority level of the schema.
     #[inline]
-    pub fn level(self) -> Level {
+    pub(crate) fn level(self) -> Level {
         match self {
             FlowSchema::Exempt => Level::Exempt,
             FlowSchema::SystemLeaderElection | FlowSchema::WorkloadLeaderElection => Level::LeaderElection,
@@ -152,7 +152,7 @@ impl FlowSchema {
     }
 
     /// Whether flows are distinguished by namespace instead of by user.
-    pub fn is_by_namespace(self) -> bool {
+    pub(crate) fn is_by_namespace(self) -> bool {
         matches!(
             self,
             FlowSchema::KubeControllerManager | FlowSchema::KubeScheduler | FlowSchema::KubeSystemServiceAccounts
@@ -162,7 +162,7 @@ impl FlowSchema {
 
 impl User {
     /// Returns a number that distinguishes users of the same kind.
-    pub fn number(self) -> u64 {
+    pub(crate) fn number(self) -> u64 {
         match self {
             User::Masters => 0,
             User::Component(component) => component.index() as u64,
@@ -173,7 +173,7 @@ impl User {
 
 impl Caller {
     /// Returns the user that the caller authenticates as.
-    pub fn user(self) -> User {
+    pub(crate) fn user(self) -> User {
         match self {
             Caller::Kubelet(node) => User::Node(node.0),
             Caller::Component(component, _) => User::Component(component),
@@ -192,7 +192,7 @@ impl ApiOp {
     /// Returns the flow schema of a request. `kubectl exec` is a long-running request, so it is exempt from API
     /// Priority and Fairness.
     #[inline(always)]
-    pub fn flow_schema(self, caller: Caller) -> FlowSchema {
+    pub(crate) fn flow_schema(self, caller: Caller) -> FlowSchema {
         if let ApiOp::Exec(_) = self {
             return FlowSchema::Exempt;
         }
@@ -200,7 +200,7 @@ impl ApiOp {
     }
 
     /// Returns the user that sends a request. All processes of an in-cluster API client share one service account.
-    pub fn user(self, caller: Caller) -> User {
+    pub(crate) fn user(self, caller: Caller) -> User {
         match self {
             ApiOp::Workload(_, account) => account,
             _ => caller.user(),

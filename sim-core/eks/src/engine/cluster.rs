@@ -34,13 +34,10 @@ use crate::engine::controllers::job::Job;
 use crate::engine::controllers::replica_set::ReplicaSet;
 use crate::engine::controllers::stateful_set::StatefulSet;
 use crate::engine::controllers::volumes::Volumes;
-use crate::engine::network::interfaces::Interfaces;
-use crate::engine::network::vpc::Vpc;
 use crate::ids::{Controller, NodeId, PodId, ReplicaSetId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{Plan, PlannedWorkload, WorkloadKind, ZoneId};
 use crate::spec::Spec;
-use initial_state::InitialState;
 use node::Node;
 use pod::{Pod, PodEndpointStatus};
 use pod_table::Pods;
@@ -122,17 +119,6 @@ pub(crate) enum WatchedObject {
 }
 
 impl ClusterState {
-    /// Creates the cluster in its steady state. All desired nodes are Ready. Every pod is scheduled and serving, except
-    /// that a pod that fits no node is Pending.
-    ///
-    /// `can_join(group, zone)` returns whether the nodes of that node group in that zone can reach the API server.
-    pub fn new(plan: &Plan, can_join: impl Fn(usize, ZoneId) -> bool) -> Self {
-        let model = Model::from(plan.clone());
-        let key = RunKey::new(0, 0);
-        let subnets = &mut Interfaces::new(&plan.cluster.network);
-        InitialState::new(&model, key, &Vpc::of(&model), subnets, can_join).cluster
-    }
-
     /// Creates the workloads and volumes of a model, without nodes or pods.
     fn without_nodes(model: &Model) -> Self {
         // A cluster that is created during the run starts without nodes or workloads.

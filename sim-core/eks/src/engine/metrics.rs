@@ -81,7 +81,6 @@ pub(crate) mod traffic;
 
 use crate::metric_collection::Collection;
 use crate::model::Model;
-use crate::plan::Plan;
 use crate::record::LastPod;
 use crate::spec::Spec;
 use affected_zone_latency::AffectedZoneLatency;
@@ -158,11 +157,6 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// Creates the collectors for a plan.
-    pub fn new(plan: &Plan) -> Self {
-        Metrics::with_collection(Spec::of_plan(plan), Collection::Everything)
-    }
-
     pub(crate) fn of_model(model: &Model) -> Self {
         let mut metrics = Metrics::with_collection(Spec::of(model), model.collection);
         let candidates = crate::ids::Component::ALL.len() as u64 * model.parameters.api_server.count;

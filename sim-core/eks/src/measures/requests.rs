@@ -67,7 +67,7 @@ pub enum RequestMetric {
 
 impl RequestMetric {
     /// Returns all metrics.
-    pub fn all() -> impl Iterator<Item = RequestMetric> {
+    pub(crate) fn all() -> impl Iterator<Item = RequestMetric> {
         use RequestMetric::*;
         let phases = std::iter::once(None).chain(RunPhase::ALL.map(Some));
         let percentiles = phases.flat_map(|phase| [Latency(50, phase), Latency(99, phase)]);

@@ -25,7 +25,7 @@ impl Model {
 
     /// Returns, for each outbound call of the workload `server`, the mean number of times that the call is made per
     /// request from `source`.
-    pub fn calls_per_request(&self, server: &Server, source: &Source) -> Vec<f64> {
+    pub(crate) fn calls_per_request(&self, server: &Server, source: &Source) -> Vec<f64> {
         let settings = |call: &Call| self.objects.traffic.calls.get(&call.name);
         let group = |call: &Call| Some(&settings(call)?.alternative.as_ref()?.group);
         let weight = |call: &Call| settings(call).map_or(1.0, |settings| settings.weight_for(&source.name));

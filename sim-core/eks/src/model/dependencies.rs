@@ -48,7 +48,6 @@ impl Model {
 
     /// Returns the calls per second that each dependency gets at the highest rates of the stated traffic. Closed-loop users
     /// are taken to wait `response_s` seconds for each response.
-    #[doc(hidden)]
     pub fn peak_dependency_calls(&self, response_s: f64) -> Vec<f64> {
         let (traffic, first) = (self.full_traffic(), self.traffic.servers.len());
         let mut rates = vec![0.0; self.objects.dependencies.len()];

@@ -8,7 +8,7 @@ use crate::ids::{GroupId, ImageId, WorkloadId};
 use crate::objects::image_gc::IMAGE_GC_LOW_PERCENT;
 use crate::objects::{EphemeralStorage, LOCAL_NVME_LABEL, Node};
 use crate::plan::{AmiFamily, Images, Offering};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The volume of an EC2NodeClass without `blockDeviceMappings`. Source: aws/karpenter-provider-aws
 /// pkg/providers/amifamily/resolver.go, `DefaultEBS`.

@@ -4,7 +4,7 @@ use super::Model;
 use crate::objects::{InstanceZone, SubnetSelection};
 use crate::plan::ZoneId;
 use crate::spec::{Spec, StepSpec};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 impl Model {
     /// Returns whether a study repeats the model's faults once per zone (`zone = "every"`). A single run applies the

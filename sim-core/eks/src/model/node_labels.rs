@@ -36,7 +36,6 @@ impl Model {
     }
 
     /// Returns whether a workload selects nodes by their zone ID, although no node shows the account's IDs.
-    #[doc(hidden)]
     pub fn selects_unknown_zone_id(&self, workload: usize) -> bool {
         let spec = crate::spec::Spec::of(self).workload(workload);
         let selects = spec.node_selector().contains_key(ZONE_ID_LABEL)
@@ -51,7 +50,7 @@ impl Model {
     }
 
     /// Returns whether any NodePool uses the default AMIs, which Karpenter looks up in Systems Manager.
-    pub fn karpenter_resolves_amis(&self) -> bool {
+    pub(crate) fn karpenter_resolves_amis(&self) -> bool {
         let mut pools = (0..).map(GroupId).zip(&self.cluster.node_groups).filter(|(_, group)| group.pool.is_some());
         pools.any(|(id, _)| !self.pool_settings(id).is_some_and(|settings| settings.has_custom_ami))
     }

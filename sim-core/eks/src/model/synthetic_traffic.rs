@@ -50,7 +50,6 @@ impl Model {
 
 impl SyntheticTraffic {
     /// Exchanges these settings with all the traffic settings of `model`.
-    #[doc(hidden)]
     pub fn swap_with(&mut self, model: &mut Model) {
         swap(&mut self.traffic, &mut model.plan.traffic);
         swap(&mut self.settings, &mut model.objects.traffic);

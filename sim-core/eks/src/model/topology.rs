@@ -1,9 +1,8 @@
 //! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
-use crate::objects::ClientDial;
-use crate::objects::LoadBalancerSettings;
 use crate::objects::target_group_defaults::first_health_check_delay;
+use crate::objects::{ClientDial, LoadBalancerSettings};
 use crate::parameters::{AlbParameters, ClassicLbParameters};
 use crate::plan::ZoneId;
 use crate::plan::traffic::LoadBalancer;
@@ -45,13 +44,11 @@ impl Model {
     }
 
     /// Returns the key in `objects.traffic.load_balancers` for the zones of a load balancer in front of `workload`.
-    #[doc(hidden)]
     pub fn load_balancer_key(&self, workload: usize, name: &str) -> Option<String> {
         Some(format!("{}/{name}", self.deployments.get(workload)?.namespace))
     }
 
     /// Returns the zones of an entry of `traffic.load_balancers`, or `None` if it uses all zones of the cluster.
-    #[doc(hidden)]
     pub fn limited_zones_of(&self, balancer: &LoadBalancer) -> Option<&LoadBalancerSettings> {
         let all = Some(&self.objects.traffic.load_balancers).filter(|all| !all.is_empty())?;
         let key = self.load_balancer_key(self.traffic.servers.get(balancer.server)?.deployment, &balancer.name)?;

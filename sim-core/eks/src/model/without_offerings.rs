@@ -44,8 +44,7 @@ impl Model {
     }
 
     /// Returns a digest that distinguishes the same models as [`Model::hash`], and is faster to compute. Its value may
-    /// change in any release. Not part of the API.
-    #[doc(hidden)]
+    /// change in any release.
     pub fn cache_key(&self) -> Digest {
         let mut digest = self.without_further_offerings().hash();
         for (index, group) in self.cluster.node_groups.iter().enumerate() {

@@ -40,9 +40,9 @@ pub struct ClientBalancing {
 impl ClientBalancing {
     /// The default minimum time between resolutions. Source: grpc/grpc-go, internal/resolver/dns/dns_resolver.go,
     /// `MinResolutionInterval`.
-    pub const RESOLVE_INTERVAL: SimDuration = SimDuration::from_secs(30);
+    pub(crate) const RESOLVE_INTERVAL: SimDuration = SimDuration::from_secs(30);
     /// The default TTL of cluster DNS records. Source: coredns/coredns, plugin/kubernetes/README.md, `ttl`.
-    pub const DNS_TTL: SimDuration = SimDuration::from_secs(5);
+    pub(crate) const DNS_TTL: SimDuration = SimDuration::from_secs(5);
 
     /// Creates the settings with the defaults of grpc-go and CoreDNS.
     pub fn new(algorithm: Algorithm) -> Self {

@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 /// The millicores that an application uses while it starts, if its workload sets no `startup_cpu`. The value is an
 /// assumption. It is low because an application mostly waits during startup. A higher default would also slow down pods
 /// that start together on an idle node.
-pub const STARTUP_MILLI_CPU: u64 = 250;
+pub(crate) const STARTUP_MILLI_CPU: u64 = 250;
 
 /// A pod that waits at least this long for CPU always counts as having a backlog of work. The value is one CFS period.
 pub(crate) const BACKLOG_WAIT_THRESHOLD: SimDuration = SimDuration::from_millis(100);
 
 /// The price in USD of a vCPU-hour of surplus credits in unlimited mode. The first value is for T2, T3 and T3a, and the
 /// second is for T4g. Source: EC2's On-Demand pricing page, Linux.
-pub const SURPLUS_USD_PER_VCPU_HOUR: [f64; 2] = [0.05, 0.04];
+pub(crate) const SURPLUS_USD_PER_VCPU_HOUR: [f64; 2] = [0.05, 0.04];
 
 /// CPU usage and instance limits. Workloads and node groups without an entry have the defaults.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

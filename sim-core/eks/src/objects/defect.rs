@@ -27,7 +27,6 @@ pub struct Defect {
     #[serde(skip_serializing_if = "is_default")]
     pub accepted: Option<String>,
     /// The settings that a gap leaves unknown, or whose change can end the defect. It is empty if that is not known.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub settings: Vec<SettingGroup>,
 }

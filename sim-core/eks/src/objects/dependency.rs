@@ -98,7 +98,7 @@ pub struct DependencyCall {
 impl Dependency {
     /// The default detection time. The value is an assumption: AWS documents failover times, but not the part that is
     /// spent on detection.
-    pub const DETECTION_TIME: SimDuration = SimDuration::from_secs(10);
+    pub(crate) const DETECTION_TIME: SimDuration = SimDuration::from_secs(10);
     /// The default TTL. It is documented for Aurora (Aurora User Guide), and assumed for the other kinds.
     pub const DNS_TTL: SimDuration = SimDuration::from_secs(5);
     /// The default for `client_dead_after`. It assumes that a client closes a connection when a call times out, and
@@ -248,13 +248,5 @@ impl InstanceZone {
             InstanceZone::Planned(zone) => cluster.zones.get(zone.index()).map_or("?", |zone| &zone.name),
             InstanceZone::Other(name) => name,
         }
-    }
-}
-
-impl DependencyCall {
-    /// Creates a call from the workload `server` to a dependency. `position` is the call's index among that workload's
-    /// calls.
-    pub fn new(server: usize, position: usize, call: Call) -> DependencyCall {
-        DependencyCall { server, position, call }
     }
 }

@@ -140,11 +140,6 @@ impl Diagnostic {
         }
     }
 
-    /// Converts a stored note, which has no kind of its own.
-    pub fn of_stored(note: Note) -> Self {
-        Diagnostic::new(DiagnosticKind::of_stored(&note), note.place, note.field, note.text)
-    }
-
     /// Describes all `items` at once, and each of them alone. `describe` never gets an empty list.
     pub fn of_each<T>(items: &[T], object: impl Fn(&T) -> String, describe: impl Fn(&[T]) -> Self) -> Option<Self> {
         let members = items.chunks(1).map(|one| describe(one).about(object(&one[0])));
@@ -209,38 +204,32 @@ impl Diagnostic {
 
 impl Defect {
     /// Returns whether this was written from a diagnostic.
-    #[doc(hidden)]
     pub fn is_of_diagnostic(&self) -> bool {
         matches!(self.kind, DefectKind::CannotWork | DefectKind::NotJudged)
     }
 
     /// Returns whether this was written from a diagnostic of `kind`.
-    #[doc(hidden)]
     pub fn is_of(&self, kind: DiagnosticKind) -> bool {
         self.is_of_diagnostic() && self.reason == kind.name()
     }
 
     /// Returns whether the model may be wrong about the cluster in a way that can also cause a miss.
-    #[doc(hidden)]
     pub fn is_gap(&self) -> bool {
         self.kind == DefectKind::ModelGap || self.is_of(DiagnosticKind::UnknownSetting) && self.accepted.is_none()
     }
 
     /// Returns whether this is about input that was not read, and that may deploy workloads.
-    #[doc(hidden)]
     pub fn is_of_unread_workloads(&self) -> bool {
         let is_unread = self.is_of(DiagnosticKind::UnreadFile) || self.is_of(DiagnosticKind::UnreadObject);
         is_unread && (self.settings.is_empty() || self.settings.contains(&SettingGroup::Manifests))
     }
 
     /// Returns whether an unknown setting can be one of `group`.
-    #[doc(hidden)]
     pub fn leaves_unknown(&self, group: SettingGroup) -> bool {
         self.is_of(DiagnosticKind::UnknownSetting) && (self.settings.is_empty() || self.settings.contains(&group))
     }
 
     /// Returns whether the real cluster may run pods that the model lacks because of this.
-    #[doc(hidden)]
     pub fn may_hide_pods(&self) -> bool {
         self.is_of_unread_workloads()
             || self.kind == DefectKind::Unresolved
@@ -250,14 +239,12 @@ impl Defect {
     }
 
     /// Returns whether this and a note of `kind` were written from the same diagnostic.
-    #[doc(hidden)]
     pub fn is_of_note(&self, note: &Note, kind: DiagnosticKind) -> bool {
         if kind == DiagnosticKind::Stored { self.restates(note) } else { self.is_of(kind) && self.source == note.place }
     }
 
     /// Returns whether this and a note of an earlier release, which has no kind, were written from the same diagnostic.
-    #[doc(hidden)]
-    pub fn restates(&self, note: &Note) -> bool {
+    pub(crate) fn restates(&self, note: &Note) -> bool {
         self.is_of_diagnostic() && self.source == note.place && self.text.contains(&note.text)
     }
 }

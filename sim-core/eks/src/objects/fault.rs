@@ -1,5 +1,4 @@
-//! Additional kinds of faults. They are defined here because the released enum [`crate::plan::Change`] cannot gain
-//! variants.
+//! The kinds of faults that [`crate::plan::Change`] does not have.
 
 use super::SubnetDisruption;
 use crate::plan::{Cluster, MemberChoice, ZoneId};
@@ -45,14 +44,14 @@ pub enum FaultKind {
 pub struct EtcdDefragmentation {
     /// The member. With `None`, all members are defragmented in turn, and the leader last.
     pub member: Option<MemberChoice>,
-    /// How long each member is blocked. With `None`, that is [`Self::USUAL_TIME`], or longer if the database is large.
+    /// How long each member is blocked. With `None`, that is `Self::USUAL_TIME`, or longer if the database is large.
     pub per_member: Option<SimDuration>,
 }
 
 impl EtcdDefragmentation {
     /// The duration that AWS Support gave for EKS, according to <https://github.com/dagster-io/dagster/issues/13059>.
     /// That it applies to each member is an assumption.
-    pub const USUAL_TIME: SimDuration = SimDuration::from_secs(20);
+    pub(crate) const USUAL_TIME: SimDuration = SimDuration::from_secs(20);
 
     fn describe(&self, cluster: Option<&Cluster>) -> String {
         let member = match self.member {
@@ -132,7 +131,7 @@ impl Fault {
 
 impl FaultKind {
     /// Describes the fault, without its duration.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         match self {
             FaultKind::DependencyFailover(name) => format!("dependency {name} fails over"),
             FaultKind::FargateOutage => "Fargate cannot launch pods".to_owned(),

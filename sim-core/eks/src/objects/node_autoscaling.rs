@@ -201,7 +201,7 @@ pub struct KarpenterSettings {
     /// constraints. The `selector` field of each entry is ignored.
     #[serde(skip_serializing_if = "is_default")]
     pub default_spread: Vec<TopologySpread>,
-    /// The time that Karpenter's scheduling simulation takes for each pod; `None` for [`Self::DEFAULT_TIME_PER_POD`].
+    /// The time that Karpenter's scheduling simulation takes for each pod; `None` for `Self::DEFAULT_TIME_PER_POD`.
     #[serde(skip_serializing_if = "is_default")]
     pub time_per_pod: Option<SimDuration>,
 }
@@ -209,7 +209,7 @@ pub struct KarpenterSettings {
 impl KarpenterSettings {
     /// An assumption: the slowest that upstream's benchmark accepts. Source: `MinPodsPerSec` in kubernetes-sigs/karpenter,
     /// pkg/controllers/provisioning/scheduling/scheduling_benchmark_test.go.
-    pub const DEFAULT_TIME_PER_POD: SimDuration = SimDuration::from_millis(10);
+    pub(crate) const DEFAULT_TIME_PER_POD: SimDuration = SimDuration::from_millis(10);
 }
 
 /// The settings of a NodePool and its EC2NodeClass that have no field in [`crate::Plan`].

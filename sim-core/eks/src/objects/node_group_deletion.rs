@@ -1,5 +1,4 @@
-//! The deletion of a node group. It is defined here because the released enum [`crate::plan::Change`] cannot gain
-//! variants.
+//! The deletion of a node group.
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};

@@ -232,7 +232,7 @@ impl From<HpaSettings> for HorizontalPodAutoscaler {
 
 impl HorizontalPodAutoscaler {
     /// Returns the metrics that follow the workload's requests.
-    pub fn load_metrics(&self) -> impl Iterator<Item = &LoadMetric> {
+    pub(crate) fn load_metrics(&self) -> impl Iterator<Item = &LoadMetric> {
         self.metrics.iter().filter_map(|metric| if let Metric::Load(load) = metric { Some(load) } else { None })
     }
 }

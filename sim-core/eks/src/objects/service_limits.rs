@@ -55,7 +55,7 @@ pub struct ServiceLimits {
     #[serde(skip_serializing_if = "is_default")]
     pub accepted: BTreeMap<String, String>,
     /// The percentage of failed requests from which a service is down; `None` for
-    /// [`ServiceLimits::DEFAULT_ERROR_PERCENT`].
+    /// `ServiceLimits::DEFAULT_ERROR_PERCENT`.
     #[serde(skip_serializing_if = "is_default")]
     pub error_percent: Option<u8>,
 }
@@ -88,7 +88,7 @@ impl ServiceLimits {
     pub const DEFAULT_OTHER: SimDuration = SimDuration::from_mins(10);
     /// The default percentage of failed requests from which a service is down. The value is an assumption: it is well
     /// above half, because a service with two replicas loses half of its requests until health checks notice a failure.
-    pub const DEFAULT_ERROR_PERCENT: u8 = 75;
+    pub(crate) const DEFAULT_ERROR_PERCENT: u8 = 75;
     /// The time by which failed requests must outlast an outage of the service graph, or precede it, to count. The value
     /// is an assumption: endpoints and requests take about this long to follow a change of the pods.
     pub(crate) const REQUEST_TIME_RESOLUTION: SimDuration = SimDuration::from_secs(2);

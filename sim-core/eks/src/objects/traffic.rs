@@ -1,7 +1,9 @@
 //! The traffic settings that have no field in [`crate::plan::Traffic`].
 
-use super::{Alternative, ClassCost, ClientBalancing, Operation, TerminationStep, is_default};
-use super::{DependencyCall, Proxy, ProxyPolicy, Service};
+use super::{
+    Alternative, ClassCost, ClientBalancing, DependencyCall, Operation, Proxy, ProxyPolicy, Service, TerminationStep,
+    is_default,
+};
 use crate::plan::ZoneId;
 use crate::plan::traffic::{Source, Traffic};
 use serde::{Deserialize, Serialize};
@@ -61,7 +63,7 @@ pub struct SyntheticTraffic {
 impl SyntheticTraffic {
     /// The time between two requests of one source. The value is an assumption: it gives enough requests in ten seconds
     /// to tell a service that loses two thirds of them from one that is down.
-    pub const INTERVAL: SimDuration = SimDuration::from_millis(200);
+    pub(crate) const INTERVAL: SimDuration = SimDuration::from_millis(200);
     /// The lowest rate, in requests per second, at which stated traffic replaces synthetic requests. At a lower rate, an
     /// outage of some tens of seconds fails too few requests to be noticed.
     pub const STATED_RATE_MIN: f64 = 1.0;
@@ -238,7 +240,6 @@ pub struct LoadBalancerSettings {
 
 impl LoadBalancerSettings {
     /// Returns whether the load balancer or its targets are in only some of the cluster's zones.
-    #[doc(hidden)]
     pub fn limits_zones(&self) -> bool {
         !self.zones.is_empty() || !self.target_zones.is_empty()
     }

@@ -12,7 +12,8 @@ use serde::Serialize;
 
 /// The prefix that marks a default value as an assumption. It starts the source text if the value is neither documented
 /// nor measured.
-pub const ASSUMED: &str = "assumed: ";
+#[cfg(test)]
+pub(crate) const ASSUMED: &str = "assumed: ";
 
 /// A segment of the citation for a default value: text with an optional link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

@@ -17,7 +17,7 @@ use crate::quantity::Tier;
 type ParameterOverrides = &'static [(&'static str, &'static str)];
 
 /// Returns the parameter values that a tier overrides.
-pub fn tier_settings(tier: Tier) -> ParameterOverrides {
+pub(crate) fn tier_settings(tier: Tier) -> ParameterOverrides {
     match tier {
         Tier::Standard => &[],
         Tier::Xl => &[
@@ -71,7 +71,7 @@ pub fn tier_settings(tier: Tier) -> ParameterOverrides {
     }
 }
 
-/// Like [`tier_settings`], for the Kubernetes version `1.minor`. From 1.34, the tiers have 2,000, 4,000, 8,000 and 16,000
+/// Like `tier_settings`, for the Kubernetes version `1.minor`. From 1.34, the tiers have 2,000, 4,000, 8,000 and 16,000
 /// seats in total, instead of 1,700, 3,400, 6,800 and 13,600, and 4XL and 8XL have 24 GB of etcd instead of 16.
 pub fn tier_settings_in(tier: Tier, minor: u32) -> impl Iterator<Item = (&'static str, &'static str)> {
     let seats = match tier {

@@ -64,7 +64,7 @@ parameter_groups! {
 
 impl EtcdParameters {
     /// Returns the time that it takes to send `bytes` bytes of the database to an etcd member.
-    pub fn transfer_time(&self, bytes: u64) -> SimDuration {
+    pub(crate) fn transfer_time(&self, bytes: u64) -> SimDuration {
         SimDuration::from_secs_f64(bytes as f64 / f64::from(1 << 20) / self.catch_up_rate)
     }
 }

@@ -63,13 +63,13 @@ pub struct Range {
 
 impl Range {
     /// Parses a range such as `1s..10m`. Returns `None` for an empty string, which allows every value.
-    pub fn parse(text: &str) -> Option<Range> {
+    pub(crate) fn parse(text: &str) -> Option<Range> {
         let (low, high) = text.split_once("..")?;
         Some(Range { low: parse_bound(low)?, high: parse_bound(high)? })
     }
 
     /// Whether the range contains `magnitude`.
-    pub fn contains(&self, magnitude: f64) -> bool {
+    pub(crate) fn contains(&self, magnitude: f64) -> bool {
         (self.low..=self.high).contains(&magnitude)
     }
 }

@@ -12,7 +12,7 @@ pub struct VersionRule {
 }
 
 /// All version rules, newest first.
-pub const VERSION_RULES: &[VersionRule] = &[
+pub(crate) const VERSION_RULES: &[VersionRule] = &[
     VersionRule {
         path: "cluster_autoscaler.skips_refused",
         since: 36,

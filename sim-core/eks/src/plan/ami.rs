@@ -38,7 +38,7 @@ impl AmiFamily {
     }
 
     /// Whether this is the default family.
-    pub fn is_default(&self) -> bool {
+    pub(crate) fn is_default(&self) -> bool {
         *self == AmiFamily::default()
     }
 }

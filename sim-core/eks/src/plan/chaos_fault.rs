@@ -121,33 +121,12 @@ impl ChaosFault {
 
     /// Returns the nodes or pods that the fault selects when it starts. Returns `None` if the fault targets no nodes or
     /// pods, or if it affects nodes only later, as [`ChaosFault::NeverJoins`] does.
-    pub fn victims(mut self) -> Option<FaultTargets> {
+    pub(crate) fn victims(mut self) -> Option<FaultTargets> {
         match self {
             Self::NeverJoins(_) | Self::NeverInitialises(_) | Self::NodeCredentials(..) => None,
             _ => {
                 self.nodes_mut().copied().map(FaultTargets::Nodes).or(self.pods_mut().copied().map(FaultTargets::Pods))
             }
-        }
-    }
-
-    /// Whether the fault can slow requests down without failing them.
-    pub fn slows_requests(self) -> bool {
-        match self {
-            Self::Latency(..) | Self::PacketLoss(..) | Self::SlowZone(..) | Self::DnsLoss(_) | Self::SlowDns(_) => true,
-            Self::HttpFault { delay, .. } => delay > SimDuration::ZERO,
-            Self::PodStress(_, usage) => usage.milli_cpu > 0,
-            Self::NodeStress { cpu, .. } => cpu > 0.0,
-            _ => false,
-        }
-    }
-
-    /// Whether the fault makes pods or nodes use memory beyond the pods' requests.
-    pub fn takes_memory(self) -> bool {
-        match self {
-            Self::PodStress(_, usage) => usage.memory_mib > 0,
-            Self::NodeStress { memory, .. } => memory > 0.0,
-            Self::OomUnderLoad { .. } => true,
-            _ => false,
         }
     }
 

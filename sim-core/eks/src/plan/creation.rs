@@ -10,10 +10,6 @@
 use crate::plan::{Cluster, FargateProfile, Network};
 use serde::{Deserialize, Serialize};
 
-// Aliases that keep the released names of these types working.
-#[doc(hidden)]
-pub use {self::CreationAction as Work, self::CreationOptions as Wishes};
-
 /// The task graph that creates a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Creation {
@@ -248,7 +244,7 @@ fn selects_coredns(profile: &FargateProfile) -> bool {
 
 impl CreationAction {
     /// Describes the task, using eksctl's resource names.
-    pub fn describe(&self, cluster: &Cluster) -> String {
+    pub(crate) fn describe(&self, cluster: &Cluster) -> String {
         let group = |group: &usize| cluster.node_groups.get(*group).map_or("?", |group| group.name.as_str());
         let name = &cluster.name;
         match self {
@@ -279,7 +275,7 @@ impl CreationAction {
 
 impl Network {
     /// Returns the name of a control plane subnet with fewer than `required` usable addresses, if there is one.
-    pub fn too_small_for_control_plane(&self, required: u64) -> Option<&str> {
+    pub(crate) fn too_small_for_control_plane(&self, required: u64) -> Option<&str> {
         let mut subnets = self.control_plane_subnets.iter().map(|subnet| &self.subnets[*subnet]);
         subnets.find(|subnet| u64::from(subnet.usable()) < required).map(|subnet| subnet.name.as_str())
     }
@@ -289,7 +285,7 @@ impl Network {
 /// regions get the mean of those measurements.
 ///
 /// Source: measurements in 17 regions, published on easontechtalk.com.
-pub fn regional_creation_s(region: &str) -> f64 {
+pub(crate) fn regional_creation_s(region: &str) -> f64 {
     let known = REGIONS.iter().find(|(name, _)| *name == region);
     known.map_or_else(mean_creation_s, |(_, seconds)| *seconds)
 }

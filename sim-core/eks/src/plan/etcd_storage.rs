@@ -62,7 +62,7 @@ impl MemberChoice {
 
 impl StorageChange {
     /// Whether this is a fault rather than a repair.
-    pub fn is_fault(&self) -> bool {
+    pub(crate) fn is_fault(&self) -> bool {
         !matches!(self, StorageChange::SpaceRepair)
     }
 

@@ -49,7 +49,7 @@ impl FargateProfile {
     }
 
     /// Whether the profile selects a Deployment's pods.
-    pub fn selects(&self, deployment: &PlannedWorkload) -> bool {
+    pub(crate) fn selects(&self, deployment: &PlannedWorkload) -> bool {
         self.selectors.iter().any(|selector| selector.matches_workload(deployment))
     }
 }
@@ -66,20 +66,19 @@ impl FargateSelector {
 impl Cluster {
     /// Returns the number of node groups plus the number of Fargate profiles. A function argument named `class` is an
     /// index into the combined list, in which the node groups come first.
-    pub fn classes(&self) -> usize {
+    pub(crate) fn classes(&self) -> usize {
         self.node_groups.len() + self.fargate_profiles.len()
     }
 
     /// Returns whether the cluster has no Auto Scaling group and no Fargate profile, so that all its nodes come from
     /// Karpenter NodePools.
-    #[doc(hidden)]
     pub fn has_only_node_pools(&self) -> bool {
         self.fargate_profiles.is_empty() && self.node_groups.iter().all(|group| group.pool.is_some())
     }
 
     /// Returns the zones of a node group or Fargate profile, and the subnet in each zone. `class` is an index into the
     /// list of node groups followed by the Fargate profiles.
-    pub fn places_of(&self, class: usize) -> (&[ZoneId], &[usize]) {
+    pub(crate) fn places_of(&self, class: usize) -> (&[ZoneId], &[usize]) {
         match self.node_groups.get(class) {
             Some(group) => (&group.zones, &group.subnets),
             None => {

@@ -10,7 +10,7 @@ impl Plan {
     /// Returns a copy of the plan with `maxPods` adjusted to the VPC CNI settings. Prefix delegation raises `maxPods`,
     /// and custom networking lowers it. A value that the user set explicitly is kept. Returns `None` if both VPC CNI
     /// settings are off.
-    pub fn with_max_pods(&self) -> Option<Plan> {
+    pub(crate) fn with_max_pods(&self) -> Option<Plan> {
         let cni = &self.parameters.vpc_cni;
         if !cni.prefix_delegation && !cni.custom_networking {
             return None;

@@ -265,7 +265,7 @@ impl EndpointAccess {
     pub const CIDRS_MAX: usize = 40;
 
     /// Sorts and deduplicates the CIDRs, so that equivalent lists compare equal.
-    pub fn put_in_order(&mut self) {
+    pub(crate) fn put_in_order(&mut self) {
         self.public_cidrs.sort_unstable();
         self.public_cidrs.dedup();
     }
@@ -329,7 +329,7 @@ impl Rule {
     }
 
     /// Describes the port range.
-    pub fn ports(&self) -> String {
+    pub(crate) fn ports(&self) -> String {
         match (self.from_port, self.to_port) {
             (0, u16::MAX) => "all ports".to_owned(),
             (from, to) if from == to => format!("port {from}"),
@@ -354,7 +354,8 @@ impl AwsService {
     ];
 
     /// The services that a node needs to join the cluster and start a pod.
-    pub const OF_NODES: [AwsService; 4] = [AwsService::Ec2, AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
+    pub(crate) const OF_NODES: [AwsService; 4] =
+        [AwsService::Ec2, AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
 
     /// Returns the service's name in VPC endpoint names, such as `ecr.dkr`.
     pub fn name(self) -> &'static str {
@@ -379,7 +380,7 @@ impl Network {
     /// The port of a kubelet.
     pub const KUBELET_PORT: u16 = 10250;
     /// The SSH port.
-    pub const SSH_PORT: u16 = 22;
+    pub(crate) const SSH_PORT: u16 = 22;
     /// The index of the cluster security group, which EKS creates for the control plane and managed nodes.
     pub const CLUSTER_GROUP: usize = 0;
     /// The index of eksctl's `ControlPlaneSecurityGroup`.
@@ -503,7 +504,7 @@ impl Network {
 
 impl Subnet {
     /// The number of addresses that AWS reserves in every subnet.
-    pub const RESERVED: u32 = 5;
+    pub(crate) const RESERVED: u32 = 5;
 
     /// Returns the number of assignable addresses in the CIDR block.
     pub fn size(&self) -> u32 {

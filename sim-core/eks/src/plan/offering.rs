@@ -76,7 +76,7 @@ impl Offering {
 
     /// Returns the value of a well-known node label for this offering. The function also returns values for Karpenter's
     /// labels, although only the nodes that Karpenter launches have those labels.
-    pub fn label(&self, key: &str) -> Option<Cow<'_, str>> {
+    pub(crate) fn label(&self, key: &str) -> Option<Cow<'_, str>> {
         let (family, size) = self.instance_type.split_once('.').unwrap_or((&self.instance_type, ""));
         let category = || &family[..family.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(family.len())];
         let generation = || family[category().len()..].split(|c: char| !c.is_ascii_digit()).next();
@@ -157,19 +157,19 @@ impl Cluster {
     }
 
     /// Returns the index of an offering's node group.
-    pub fn group_of(&self, id: OfferingId) -> usize {
+    pub(crate) fn group_of(&self, id: OfferingId) -> usize {
         self.locate_offering(id).map_or(self.node_groups.len().saturating_sub(1), |(group, _)| group)
     }
 
     /// Returns the ID of a node group's first offering. `class` is an index into the list of node groups followed by
     /// the Fargate profiles. A Fargate profile has no offerings, so the result for a profile is a placeholder ID.
-    pub fn first_offering(&self, class: usize) -> OfferingId {
+    pub(crate) fn first_offering(&self, class: usize) -> OfferingId {
         let before: usize = self.node_groups.iter().take(class).map(|group| group.offerings.len()).sum();
         OfferingId((before + class.saturating_sub(self.node_groups.len())) as u32)
     }
 
     /// Iterates over the IDs of a node group's offerings, in order.
-    pub fn offering_ids(&self, group: usize) -> impl Iterator<Item = OfferingId> + use<> {
+    pub(crate) fn offering_ids(&self, group: usize) -> impl Iterator<Item = OfferingId> + use<> {
         let first = self.first_offering(group).0;
         (first..first + self.node_groups[group].offerings.len() as u32).map(OfferingId)
     }
@@ -177,7 +177,7 @@ impl Cluster {
     /// Returns the offering that a node group uses for its `number`th instance, counting from 0. The instance is
     /// On-Demand if growing the group from `number` to `number + 1` instances raises its On-Demand count, and Spot
     /// otherwise. A group without a mix of capacity types always uses its first offering.
-    pub fn offering_of_instance(&self, group: usize, number: u32) -> OfferingId {
+    pub(crate) fn offering_of_instance(&self, group: usize, number: u32) -> OfferingId {
         let node_group = &self.node_groups[group];
         let is_spot = node_group.mix.is_some_and(|mix| mix.on_demand_of(number + 1) == mix.on_demand_of(number));
         let first_spot = || node_group.offerings.iter().position(|offering| offering.spot).unwrap_or(0) as u32;
@@ -185,7 +185,7 @@ impl Cluster {
     }
 
     /// Returns the number of offering IDs, including one placeholder ID per Fargate profile.
-    pub fn offering_count(&self) -> usize {
+    pub(crate) fn offering_count(&self) -> usize {
         self.first_offering(self.classes()).index()
     }
 }

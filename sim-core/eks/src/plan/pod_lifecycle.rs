@@ -103,7 +103,7 @@ impl PodStop {
 
 impl Plan {
     /// Returns the startup and shutdown settings of a workload's pods.
-    pub fn pod_start(&self, workload: WorkloadId) -> &PodStart {
+    pub(crate) fn pod_start(&self, workload: WorkloadId) -> &PodStart {
         match self.deployments.get(workload.index()) {
             Some(deployment) => &deployment.control.start,
             None => &self.cluster.daemon_sets[workload.index() - self.deployments.len()].start,
@@ -122,7 +122,7 @@ pub struct Images {
 
 impl Images {
     /// Collects the plan's images. Images with the same name are merged into one, but a copy in ECR is another image.
-    pub fn of(plan: &Plan) -> Self {
+    pub(crate) fn of(plan: &Plan) -> Self {
         let count = plan.deployments.len() + plan.cluster.daemon_sets.len();
         let mut images = Images { images: Vec::new(), images_by_workload: Vec::with_capacity(count) };
         let mut named = BTreeMap::new();
@@ -149,7 +149,7 @@ impl Images {
     }
 
     /// Looks up an image by its ID.
-    pub fn image(&self, id: ImageId) -> &Image {
+    pub(crate) fn image(&self, id: ImageId) -> &Image {
         &self.images[id.index()]
     }
 
@@ -166,17 +166,17 @@ impl Images {
     }
 
     /// Returns the image of a workload's main container.
-    pub fn own(&self, workload: WorkloadId) -> ImageId {
+    pub(crate) fn own(&self, workload: WorkloadId) -> ImageId {
         self.images_by_workload[workload.index()][0]
     }
 
     /// Returns the image of a workload's init container.
-    pub fn of_init(&self, workload: WorkloadId, init: usize) -> ImageId {
+    pub(crate) fn of_init(&self, workload: WorkloadId, init: usize) -> ImageId {
         self.images_by_workload[workload.index()][1 + init]
     }
 
     /// Returns all images of a workload, starting with the image of the main container.
-    pub fn needed_by(&self, workload: WorkloadId) -> &[ImageId] {
+    pub(crate) fn needed_by(&self, workload: WorkloadId) -> &[ImageId] {
         &self.images_by_workload[workload.index()]
     }
 }

@@ -9,13 +9,8 @@ mod layout;
 use super::Plan;
 pub use fault::TrafficFault;
 use serde::{Deserialize, Serialize};
-use sim_kernel::internal::{SortedMap, SortedSet};
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedMap, SortedSet};
 pub use sim_traffic::{Algorithm, TargetType, TrafficDistribution};
-
-// An alias that keeps the released name of this type working.
-#[doc(hidden)]
-pub use sim_traffic::TrafficDistribution as Distribution;
 
 /// The traffic of a plan; empty if it has none.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -254,7 +249,7 @@ pub enum LoadBalancerKind {
 impl LoadBalancerKind {
     /// Whether the load balancer scales out by adding load balancer nodes, each of which needs an IP address. An NLB
     /// keeps one address per zone.
-    pub fn grows_by_nodes(self) -> bool {
+    pub(crate) fn grows_by_nodes(self) -> bool {
         !matches!(self, Self::Nlb | Self::NlbInTree)
     }
 
@@ -365,11 +360,11 @@ impl Traffic {
 
     /// Returns whether a traffic source or a calling workload sends requests directly to this server. The result is
     /// false for a workload that receives requests only through a Service that selects several workloads.
-    pub fn is_addressed(&self, server: usize) -> bool {
+    pub(crate) fn is_addressed(&self, server: usize) -> bool {
         self.sources.iter().any(|source| source.server == server) || self.calls().any(|call| call.to == server)
     }
 
-    /// Iterates over the servers for which [`Traffic::is_addressed`] is true, with their indices. Each of these servers
+    /// Iterates over the servers for which `Traffic::is_addressed` is true, with their indices. Each of these servers
     /// has `service.NAME` metrics.
     pub fn addressed_servers(&self) -> impl Iterator<Item = (usize, &Server)> {
         let entry_points = self.sources.iter().map(|source| source.server);
@@ -377,13 +372,8 @@ impl Traffic {
         self.servers.iter().enumerate().filter(move |(index, _)| addressed.contains(index))
     }
 
-    /// Whether any workload calls this server over a single long-lived HTTP/2 or gRPC connection.
-    pub fn has_multiplexed_callers(&self, server: usize) -> bool {
-        self.calls().any(|call| call.to == server && call.client.connections == Reuse::Multiplexed)
-    }
-
     /// Returns one entry per AWS load balancer. An IngressGroup is represented by its first entry.
-    pub fn distinct_load_balancers(&self) -> impl Iterator<Item = &LoadBalancer> {
+    pub(crate) fn distinct_load_balancers(&self) -> impl Iterator<Item = &LoadBalancer> {
         let all = self.load_balancers.iter().enumerate();
         let is_first = |(index, balancer): &(usize, &LoadBalancer)| {
             balancer.group.is_none() || self.load_balancers[..*index].iter().all(|other| other.group != balancer.group)

@@ -58,7 +58,7 @@ impl Support {
 
     /// Returns the date from which EKS forces an upgrade. This is the end of extended support if `extended` is true,
     /// and the end of standard support otherwise. Returns `None` if the release calendar does not list the version.
-    pub fn forced_from(version: KubernetesVersion, extended: bool) -> Option<Date> {
+    pub(crate) fn forced_from(version: KubernetesVersion, extended: bool) -> Option<Date> {
         let period = RELEASE_CALENDAR.iter().find(|period| period.minor == version.minor)?;
         Some(if extended { period.end_date } else { period.start_date })
     }

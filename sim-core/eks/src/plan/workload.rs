@@ -42,7 +42,7 @@ pub struct DaemonSet {
 impl DaemonSet {
     /// Whether the pods tolerate the `node.kubernetes.io/not-ready:NoSchedule` taint. Such pods are also created on
     /// NotReady nodes.
-    pub fn tolerates_not_ready(&self) -> bool {
+    pub(crate) fn tolerates_not_ready(&self) -> bool {
         self.tolerations.iter().any(|toleration| {
             let matches_key = toleration.key.as_deref().is_none_or(|key| key == "node.kubernetes.io/not-ready");
             matches_key && toleration.effect.is_none_or(|effect| effect == TaintEffect::NoSchedule)

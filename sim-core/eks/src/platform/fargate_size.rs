@@ -6,7 +6,6 @@
 use crate::parameters::CostParameters;
 use crate::prices::Service;
 use crate::quantity::Resources;
-use sim_kernel::SimDuration;
 
 /// MiB per GiB.
 const MIB_PER_GIB: u64 = 1024;
@@ -39,12 +38,6 @@ pub fn fargate_size(requests: Resources, cost: &CostParameters) -> Option<Resour
     )
 }
 
-/// Returns the billed hours for a pod. `lifetime` counts from the start of the pod's image pull. The billed time is
-/// rounded up to whole seconds, and is at least one minute.
-pub fn fargate_hours(lifetime: SimDuration, cost: &CostParameters) -> f64 {
-    lifetime.max(cost.fargate_minimum).as_secs_f64().ceil() / 3600.0
-}
-
 /// Returns the price of a Fargate pod size in a region, in US dollars per hour, or `None` if it is unknown.
 pub fn fargate_usd_per_hour(size: Resources, region: &str, cost: &CostParameters) -> Option<f64> {
     let vcpu = cost.quote_service(&cost.fargate_vcpu_hour, Service::FargateVcpu, region).usd()?;
@@ -74,13 +67,5 @@ mod tests {
         assert_eq!(pod_size(9000, 1), Some((16000, 32 * MIB_PER_GIB)));
         assert_eq!(pod_size(16000, 119 * MIB_PER_GIB + 768), Some((16000, 120 * MIB_PER_GIB)));
         assert_eq!((pod_size(16000, 120 * MIB_PER_GIB), pod_size(16001, 1)), (None, None));
-    }
-
-    #[test]
-    fn billing_is_per_second_with_a_one_minute_minimum() {
-        let cost = Parameters::default().cost;
-        let seconds = |millis| fargate_hours(SimDuration::from_millis(millis), &cost) * 3600.0;
-        assert!((seconds(5_000) - 60.0).abs() < 1e-9);
-        assert!((seconds(61_200) - 62.0).abs() < 1e-9);
     }
 }

@@ -65,10 +65,10 @@ impl Platform {
     /// The drivers of EBS volumes in a cluster without EKS Auto Mode.
     pub const SELF_MANAGED_EBS_DRIVERS: [&str; 2] = ["ebs.csi.aws.com", "kubernetes.io/aws-ebs"];
     /// The driver of EKS Auto Mode, which cannot mount their volumes.
-    pub const AUTO_MODE_EBS_DRIVER: &str = "ebs.csi.eks.amazonaws.com";
+    pub(crate) const AUTO_MODE_EBS_DRIVER: &str = "ebs.csi.eks.amazonaws.com";
 
     /// Returns what the platform offers for a need. Whether a pod fits a node is for the scheduler to say.
-    pub fn offer(self, need: &Need) -> Offer {
+    pub(crate) fn offer(self, need: &Need) -> Offer {
         let (support, source) = match self {
             Platform::NodeGroup | Platform::Karpenter => of_own_nodes(need),
             Platform::AutoMode => of_auto_mode(need),

@@ -14,7 +14,7 @@ pub struct InstancePrices(Vec<(String, f64)>);
 
 impl InstancePrices {
     /// Returns the custom price of an instance type, if there is one.
-    pub fn of(&self, instance_type: &str) -> Option<f64> {
+    pub(crate) fn of(&self, instance_type: &str) -> Option<f64> {
         let found = self.0.binary_search_by(|(name, _)| name.as_str().cmp(instance_type)).ok()?;
         Some(self.0[found].1)
     }

@@ -95,7 +95,7 @@ impl Quote {
 impl CostParameters {
     /// Returns a service's price in a region. `price` is the cost parameter for that service, such as
     /// `cost.nat_gateway_hour`.
-    pub fn quote_service(&self, price: &Price, service: Service, region: &str) -> Quote {
+    pub(crate) fn quote_service(&self, price: &Price, service: Service, region: &str) -> Quote {
         if let Some(usd) = price.known(region) {
             return Quote::Set(usd);
         }
@@ -127,7 +127,7 @@ impl CostParameters {
     }
 
     /// Returns an offering's Spot price as a fraction of its On-Demand price.
-    pub fn spot_share_of(&self, offering: &Offering) -> f64 {
+    pub(crate) fn spot_share_of(&self, offering: &Offering) -> f64 {
         self.spot_share.0.or(offering.spot_share).unwrap_or(DEFAULT_SPOT_PRICE_FRACTION)
     }
 }

@@ -48,7 +48,7 @@ impl UsagePortion {
 impl CostParameters {
     /// Splits the On-Demand usage into portions with different discounts. Returns one portion for each Savings Plan,
     /// followed by the usage that no plan covers. Empty portions are skipped.
-    pub fn covered(&self) -> impl Iterator<Item = UsagePortion> {
+    pub(crate) fn covered(&self) -> impl Iterator<Item = UsagePortion> {
         let savings = [self.compute_plan_1y, self.compute_plan_3y, self.instance_plan_1y, self.instance_plan_3y];
         let shares = self.savings_plans.percent.map(|percent| percent / 100.0);
         let uncovered = UsagePortion { plan: None, share: (1.0 - shares.iter().sum::<f64>()).max(0.0), saving: 0.0 };

@@ -76,11 +76,6 @@ impl DependencyOutage {
     pub fn length(&self, end: SimTime) -> SimDuration {
         self.until.unwrap_or(end).saturating_since(self.from)
     }
-
-    /// Returns the time that clients took to reconnect after the dependency had recovered. `end` is the end of the run.
-    pub fn reconnection(&self, end: SimTime) -> SimDuration {
-        self.until.unwrap_or(end).saturating_since(self.restored.unwrap_or(end))
-    }
 }
 
 /// Describes why calls to a dependency fail, such as `dependency db is unreachable`.

@@ -47,7 +47,7 @@ macro_rules! event_kinds {
             }
 
             /// Returns the kind with this name, or `None` if this version of ekssim has no such kind.
-            pub fn from_name(name: &str) -> Option<EventKind> {
+            pub(crate) fn from_name(name: &str) -> Option<EventKind> {
                 match name {
                     $($name => Some(EventKind::$variant),)+
                     _ => None,

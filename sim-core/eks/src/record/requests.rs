@@ -228,7 +228,7 @@ impl RunPhase {
     pub const ALL: [RunPhase; 3] = [RunPhase::Before, RunPhase::During, RunPhase::After];
 
     /// Returns the phase's suffix in metric names.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             RunPhase::Before => "before",
             RunPhase::During => "during",

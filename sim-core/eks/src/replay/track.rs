@@ -28,7 +28,7 @@ impl<T> Track<T> {
     }
 
     /// Iterates over the values in time order.
-    pub fn values(&self) -> impl Iterator<Item = &T> {
+    pub(crate) fn values(&self) -> impl Iterator<Item = &T> {
         self.0.iter().map(|(_, value)| value)
     }
 }

@@ -1,7 +1,6 @@
 //! The metrics of capacity planning: the API load that was served, the time until etcd is full, and what growth costs.
 
 use super::extension::{RunExtension, is_within_launch_time};
-use crate::engine::Engine;
 use crate::engine::clients::in_cluster::unhindered_rate;
 use crate::engine::clients::state::Clients;
 use crate::engine::controllers::job::Job;
@@ -92,8 +91,8 @@ fn judges_pods_without_capacity(model: &Model) -> bool {
 }
 
 /// Copies a run at its end, if `pods.without_capacity` may depend on what happens next.
-pub(super) fn prepare_extension(simulation: &Simulation<Engine>) -> Option<RunExtension> {
-    if judges_pods_without_capacity(&simulation.model.0.model) { RunExtension::of(simulation) } else { None }
+pub(super) fn prepare_extension(simulation: &Simulation<World>) -> Option<RunExtension> {
+    if judges_pods_without_capacity(&simulation.model.model) { RunExtension::of(simulation) } else { None }
 }
 
 /// Adds `pods.without_capacity`, if an objective refers to it.

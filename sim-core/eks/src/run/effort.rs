@@ -1,7 +1,8 @@
 //! Counts what this process has simulated, for `--stats`. Runs only add to the totals, and never read them.
 
 use super::Run;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 static RUNS: AtomicU64 = AtomicU64::new(0);
 static REQUESTS: AtomicU64 = AtomicU64::new(0);

@@ -3,8 +3,8 @@
 //! An HPA adds a pod by chance at any time. That the pod is Pending when the run ends does not show a lack of capacity,
 //! because its node may be starting.
 
-use crate::engine::Engine;
 use crate::engine::cluster::pod::{Containers, Pod};
+use crate::engine::world::World;
 use crate::fault::Effect;
 use crate::model::Model;
 use crate::objects::LAUNCH_TIME_MAX;
@@ -16,7 +16,7 @@ const POD_CHECK_COUNT: u64 = 36;
 
 /// The copy of a run at its end.
 pub(super) struct RunExtension {
-    simulation: Simulation<Engine>,
+    simulation: Simulation<World>,
     /// The pods of workloads with an HPA that were Pending at the end, and have not started since.
     waiting: Vec<WaitingPod>,
 }
@@ -30,8 +30,8 @@ struct WaitingPod {
 
 impl RunExtension {
     /// Returns `None` unless a new pod of a workload with an HPA is Pending, and the run can go on as it was.
-    pub fn of(simulation: &Simulation<Engine>) -> Option<Self> {
-        let (world, now) = (&simulation.model.0, simulation.now());
+    pub fn of(simulation: &Simulation<World>) -> Option<Self> {
+        let (world, now) = (&simulation.model, simulation.now());
         let (mut waiting, mut is_any_new) = (Vec::new(), false);
         for (index, pod) in world.cluster.pods.iter().enumerate() {
             let workload = pod.deployment.index();
@@ -55,7 +55,7 @@ impl RunExtension {
             {
                 break;
             }
-            let pods = &self.simulation.model.0.cluster.pods;
+            let pods = &self.simulation.model.cluster.pods;
             self.waiting.retain(|it| pods[it.index].entity() != it.entity || !has_started(&pods[it.index]));
         }
         workloads.retain(|workload| self.waiting.iter().all(|pod| pod.workload != *workload));

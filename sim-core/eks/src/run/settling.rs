@@ -25,7 +25,7 @@ pub fn settled_sizes(model: &Model, may_shrink: &dyn Fn(usize) -> bool) -> Vec<u
         let mut smaller = model.clone();
         smaller.cluster.node_groups.iter_mut().zip(&sizes).for_each(|(group, size)| group.desired = *size);
         let mut run = Run::of_model(&Arc::new(smaller), 0, 0);
-        let world = &mut run.simulation.model.0;
+        let world = &mut run.simulation.model;
         let mut snapshot = ClusterSnapshot::new(
             &world.model,
             &world.cluster,

@@ -26,7 +26,7 @@ impl ModelRun {
     fn switch_zone(&mut self, model: &Arc<Model>) {
         let ModelRun(run) = self;
         run.shared_requests = run.simulated_requests();
-        let world = &mut run.simulation.model.0;
+        let world = &mut run.simulation.model;
         world.model = model_to_simulate(model);
         world.faults.replace_planned_steps(&world.model);
         world.metrics.cluster_mut().reload_fault_times(&world.model, &world.model.objects);

@@ -23,7 +23,6 @@
 //! traffic and admission webhooks.
 
 use crate::api_op::ClientClass;
-use crate::engine::Engine;
 use crate::engine::world::World;
 use crate::measures::build_metric;
 use crate::model::Model;
@@ -106,26 +105,26 @@ impl RunSplitter {
     /// Performs the next stage of splitting. The first call, just before the fault, runs the copies and adds up their
     /// request counts. The second call happens when the original run reaches the copies' end time, and subtracts the
     /// original run's counts.
-    pub fn advance(&mut self, run: &mut Simulation<Engine>) -> Result<(), LivelockError> {
+    pub fn advance(&mut self, run: &mut Simulation<World>) -> Result<(), LivelockError> {
         if self.stage == SplitStage::Copied {
-            self.add_weighted_request_counts(&run.model.0, -i64::from(RUN_COPY_COUNT));
+            self.add_weighted_request_counts(&run.model, -i64::from(RUN_COPY_COUNT));
             self.stage = SplitStage::Compared;
             return Ok(());
         }
         self.stage = SplitStage::Copied;
-        let traffic = std::mem::take(&mut run.model.0.traffic);
+        let traffic = std::mem::take(&mut run.model.traffic);
         let result = (0..RUN_COPY_COUNT).try_for_each(|number| self.run_copy(run, number));
-        run.model.0.traffic = traffic;
+        run.model.traffic = traffic;
         result
     }
 
-    fn run_copy(&mut self, run: &Simulation<Engine>, number: u32) -> Result<(), LivelockError> {
+    fn run_copy(&mut self, run: &Simulation<World>, number: u32) -> Result<(), LivelockError> {
         let mut copy = run.clone();
         // Each copy needs its own branch number, from which it derives its random numbers. The copies count down from
         // `u32::MAX`, so they never share a number with callers of `ReplicableModel::branch`, which count up from zero.
-        copy.model.0.key = copy.model.0.key.branch(u32::MAX - number);
+        copy.model.key = copy.model.key.branch(u32::MAX - number);
         copy.run_until(self.first_fault_time + RUN_COPY_DURATION)?;
-        self.add_weighted_request_counts(&copy.model.0, 1);
+        self.add_weighted_request_counts(&copy.model, 1);
         self.events_handled_by_copies += copy.handled() - run.handled();
         Ok(())
     }

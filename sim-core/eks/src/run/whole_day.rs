@@ -36,7 +36,7 @@ impl WholeDay {
         let day = Arc::new(day_model(model));
         let simulate = |_: &[Arc<WholeDay>]| {
             let (mut run, end) = (Run::of_model(&day, 0, 0), day.end());
-            let lines = run.run_until(end).ok().map(|_| bill_lines(&run.simulation.model.0.bill, &day, end));
+            let lines = run.run_until(end).ok().map(|_| bill_lines(&run.simulation.model.bill, &day, end));
             WholeDay { model: Arc::clone(&day), lines }
         };
         Some(model.memo.get_or_compute(|known: &WholeDay| known.model == day, simulate))

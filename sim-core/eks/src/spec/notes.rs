@@ -169,13 +169,11 @@ impl DiagnosticKind {
 
 impl Spec<'_> {
     /// Returns the topic of one of the plan's notes.
-    #[doc(hidden)]
     pub fn topic_of(self, note: &Note) -> NoteTopic<'_> {
         NoteTopic::new(self.objects.note_kinds.of(note), note)
     }
 
     /// Returns whether the plan has a note with `topic`.
-    #[doc(hidden)]
     pub fn has_note(self, topic: NoteTopic<'_>) -> bool {
         self.plan.notes.iter().any(|note| self.topic_of(note) == topic)
     }
@@ -203,10 +201,14 @@ mod tests {
 
     #[test]
     fn kept_kind_outranks_a_subject_that_looks_like_another() {
-        let mut kinds = crate::internal::NoteKinds::default();
+        let mut kinds = crate::objects::diagnostic::NoteKinds::default();
         for path in ["network", "workloads", "unrendered charts old"] {
-            let note =
-                kinds.add(&crate::internal::Diagnostic::new(DiagnosticKind::SkippedFile, "-f", path, "not read"));
+            let note = kinds.add(&crate::objects::diagnostic::Diagnostic::new(
+                DiagnosticKind::SkippedFile,
+                "-f",
+                path,
+                "not read",
+            ));
             assert_eq!(NoteTopic::new(kinds.of(&note), &note), NoteTopic::Field);
         }
     }

@@ -8,7 +8,6 @@ use crate::plan::Client;
 
 impl Client {
     /// Returns whether a metric is about this client, or about its class.
-    #[doc(hidden)]
     pub fn is_measured_by(&self, metric: &str) -> bool {
         let class = ClientClass::from(self.class).name();
         metric.starts_with(&format!("client.{}.", self.name))
@@ -22,7 +21,6 @@ impl<'m> Spec<'m> {
     pub const SUBJECT_FIELD: &'static str = "own_cluster";
 
     /// The field of the note that says why the results are those of the quiet hour.
-    #[doc(hidden)]
     pub const QUIET_HOUR_FIELD: &'static str = "quiet_hour";
     /// The `Note::field` of the note that says why the scenario does not apply to the user's cluster.
     pub const NOT_APPLICABLE_FIELD: &'static str = "own_cluster.requires";
@@ -73,7 +71,6 @@ impl<'m> Spec<'m> {
     }
 
     /// Returns the sentence that says why the results are those of the quiet hour, if they are.
-    #[doc(hidden)]
     pub fn quiet_hour(self) -> Option<&'m str> {
         self.note_text(Self::QUIET_HOUR_FIELD)
     }

@@ -18,7 +18,6 @@ pub struct MetricGap {
 
 impl Spec<'_> {
     /// Returns the workload of metrics-server. Without one, the resource metrics never fail.
-    #[doc(hidden)]
     pub fn metrics_server(self) -> Option<usize> {
         (0..self.plan().deployments.len()).find(|index| {
             let workload = self.workload(*index);
@@ -26,8 +25,7 @@ impl Spec<'_> {
         })
     }
 
-    /// Returns the metrics that are guessed or not simulated, although requests could move them. Not part of the API.
-    #[doc(hidden)]
+    /// Returns the metrics that are guessed or not simulated, although requests could move them.
     pub fn metric_gaps(self) -> Vec<MetricGap> {
         let (plan, mut gaps) = (self.plan(), Vec::new());
         for hpa in &self.objects().pod_autoscalers {

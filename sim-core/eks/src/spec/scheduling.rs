@@ -83,7 +83,7 @@ impl<'m> WorkloadSpec<'m> {
     }
 
     /// Returns whether the pods have a privileged container.
-    pub fn is_privileged(&self) -> bool {
+    pub(crate) fn is_privileged(&self) -> bool {
         self.pod_template().scheduling.privileged
     }
 
@@ -158,7 +158,7 @@ impl<'m> WorkloadSpec<'m> {
 
     /// Returns whether a node matches the node selector and the required node affinity. `label` returns the node's
     /// value for a label key.
-    pub fn matches_node<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
+    pub(crate) fn matches_node<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
         let is_met =
             |term: &[NodeRequirement]| term.iter().all(|requirement| requirement.is_met(label(&requirement.key)));
         let terms = self.node_selector_terms();
@@ -227,7 +227,6 @@ impl<'m> WorkloadSpec<'m> {
     }
 
     /// Returns whether a required anti-affinity allows only one of its pods for each value of a node label.
-    #[doc(hidden)]
     pub fn has_one_pod_per(&self, topology_key: &str) -> bool {
         self.pod_affinity_terms().any(|term| {
             let selects_itself = match term.pod_matcher {

@@ -179,8 +179,7 @@ impl<'m> StepSpec<'m> {
 
     /// Returns the step as [`Plan::steps`] stores it, or `None` for a fault in [`Objects::faults`]. [`StepSpec::fault`] and
     /// [`StepSpec::planned_change`] cover every step.
-    #[doc(hidden)]
-    pub fn as_change(self) -> Option<&'m Change> {
+    pub(crate) fn as_change(self) -> Option<&'m Change> {
         match self.stored_step {
             StoredStep::Change(change) => Some(change),
             StoredStep::Fault(_) => None,

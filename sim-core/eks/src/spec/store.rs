@@ -152,13 +152,12 @@ impl StoreSpec {
     /// Returns the workloads whose pods are members, in ascending order.
     pub fn workloads(&self) -> Vec<usize> {
         let voters = self.quorum.iter().flat_map(|quorum| &quorum.workloads);
-        let all: sim_kernel::internal::SortedSet<usize> =
-            self.peers.iter().chain(&self.data).chain(voters).copied().collect();
+        let all: sim_kernel::SortedSet<usize> = self.peers.iter().chain(&self.data).chain(voters).copied().collect();
         all.iter().copied().collect()
     }
 
     /// Returns what starts a failover.
-    pub fn trigger(&self) -> FailoverTrigger {
+    pub(crate) fn trigger(&self) -> FailoverTrigger {
         self.failover.trigger
     }
 

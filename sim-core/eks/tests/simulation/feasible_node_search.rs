@@ -2,9 +2,10 @@
 
 use crate::harness::{base_scenario, deployment};
 use sim_eks::ids::{NodeId, OfferingId, WorkloadId};
-use sim_eks::internal::{Placement, disk_pressure};
 use sim_eks::plan::{PlannedWorkload, ZoneId};
+use sim_eks::preflight::Placement;
 use sim_eks::quantity::Resources;
+use sim_eks::state_machines::disk_pressure;
 use sim_kernel::{RunKey, StreamId};
 
 /// To find a node quickly, the scheduler skips ranges of full nodes and caches filter results. This test checks that it

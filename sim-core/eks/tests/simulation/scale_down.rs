@@ -1,9 +1,9 @@
 //! Scenario tests for the Cluster Autoscaler's scale-down. Also checks invariants in random autoscaling scenarios.
 
 use crate::harness::{TestScenario, base_scenario, find_timeline_event, metric_value};
-use sim_eks::plan::{Amount, AutoscalerKind, Change, DisruptionBudget, Expander, NodeGroup, ZoneId};
+use sim_eks::Run;
+use sim_eks::plan::{Amount, AutoscalerKind, Change, DisruptionBudget, Expander, NodeGroup, Plan, ZoneId};
 use sim_eks::record::Record;
-use sim_eks::{Run, plan::Plan};
 use sim_kernel::{Draw, RunKey, SimDuration, SimTime, StreamId};
 use sim_study::{Outcome, ReplicableModel};
 use std::sync::Arc;

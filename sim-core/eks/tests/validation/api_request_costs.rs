@@ -10,8 +10,8 @@ use crate::table::{Evidence, Tolerance, calibration_evidence, check_rows};
 use sim_eks::Parameters;
 use sim_eks::api_op::{ApiOp, Caller, WorkKind};
 use sim_eks::ids::{NodeId, PodId, WorkloadId};
-use sim_eks::internal::Cores;
 use sim_eks::plan::{HpaSettings, WorkloadCall, WorkloadClient};
+use sim_eks::state_machines::Cores;
 use sim_kernel::{RunKey, SimDuration, StreamId};
 
 const REQUEST_COST_EVIDENCE: Evidence = calibration_evidence("M1", sources::OWN_MEASUREMENT);

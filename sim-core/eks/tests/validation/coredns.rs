@@ -5,8 +5,8 @@ use crate::sources;
 use crate::table::{Evidence, Tolerance, calibration_evidence, check_rows, rule_evidence};
 use sim_eks::Parameters;
 use sim_eks::ids::NodeId;
-use sim_eks::internal::{OfferedLoad, Replica, serve};
-use sim_eks::internal::{dns_settings, offered};
+use sim_eks::preflight::{dns_settings, offered};
+use sim_eks::state_machines::{OfferedLoad, Replica, serve};
 
 const SCALING_GUIDE_EVIDENCE: Evidence = calibration_evidence("D9", sources::COREDNS_SCALING);
 const VPC_RESOLVER_EVIDENCE: Evidence = rule_evidence("D9", sources::VPC_RESOLVER);

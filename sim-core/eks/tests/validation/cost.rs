@@ -6,10 +6,10 @@ use crate::harness::{TestScenario, base_scenario, metric_value};
 use crate::sources;
 use crate::table::{Evidence, Tolerance, check_rows, rule_evidence};
 use sim_eks::Parameters;
-use sim_eks::internal::{cross_zone_gb, cross_zone_share};
-use sim_eks::internal::{fargate_size, fargate_usd_per_hour};
 use sim_eks::plan::NatMode;
+use sim_eks::platform::{fargate_size, fargate_usd_per_hour};
 use sim_eks::quantity::{Price, Resources};
+use sim_eks::state_machines::{cross_zone_gb, cross_zone_share};
 
 const FARGATE_PRICE_EVIDENCE: Evidence = rule_evidence("D10", sources::FARGATE_PRICES);
 const EC2_PRICE_EVIDENCE: Evidence = rule_evidence("D10", sources::EC2_PRICES);

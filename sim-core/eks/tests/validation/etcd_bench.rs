@@ -3,9 +3,8 @@
 
 use sim_eks::Parameters;
 use sim_eks::ids::MemberId;
-use sim_eks::internal::FifoCores;
-use sim_eks::internal::{EtcdMachines, ObjectTimes, RaftCluster, RaftEnvironment, RequestSpeed};
 use sim_eks::parameters::EtcdParameters;
+use sim_eks::state_machines::{EtcdMachines, FifoCores, ObjectTimes, RaftCluster, RaftEnvironment, RequestSpeed};
 use sim_kernel::{Calendar, Model, RunKey, SimDuration, SimTime, Simulation, StreamId};
 
 pub const MICROSECOND: SimDuration = SimDuration::from_micros(1);

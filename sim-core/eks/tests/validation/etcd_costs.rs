@@ -6,8 +6,7 @@ use crate::etcd_bench::{Bench, BenchResult, MICROSECOND, Operation};
 use crate::sources;
 use crate::table::{Evidence, Tolerance, calibration_evidence, check_rows};
 use sim_eks::Parameters;
-use sim_eks::internal::ObjectTimes;
-use sim_eks::internal::defragmentation_time;
+use sim_eks::state_machines::{ObjectTimes, defragmentation_time};
 use sim_kernel::SimDuration;
 
 const ETCD_COST_EVIDENCE: Evidence = calibration_evidence("M3", sources::OWN_MEASUREMENT);

@@ -4,7 +4,7 @@
 use crate::etcd_bench::{Bench, MICROSECOND, Operation};
 use crate::sources;
 use crate::table::{Evidence, Tolerance, calibration_evidence, check_rows, prediction_evidence, rule_evidence};
-use sim_eks::internal::ObjectTimes;
+use sim_eks::state_machines::ObjectTimes;
 use sim_kernel::SimDuration;
 
 const PUT_RATE_EVIDENCE: Evidence = calibration_evidence("C2", sources::ETCD_PUT_LATENCY_ISSUE);

@@ -4,8 +4,8 @@ use crate::harness::base_scenario;
 use crate::sources;
 use crate::table::{Evidence, Row, Tolerance, calibration_evidence, check_rows};
 use sim_eks::Parameters;
-use sim_eks::internal::{Distances, NetworkLocation, Zones};
 use sim_eks::plan::ZoneId;
+use sim_eks::state_machines::{Distances, NetworkLocation, Zones};
 use sim_kernel::{RunKey, StreamId};
 
 const PING_SURVEY_EVIDENCE: Evidence = calibration_evidence("C7", sources::PING_SURVEY);

@@ -4,7 +4,7 @@
 
 use crate::sources;
 use crate::table::{Evidence, Row, Tolerance, check_rows, rule_evidence};
-use sim_eks::internal::max_pods;
+use sim_eks::preflight::max_pods;
 
 const MAX_PODS_EVIDENCE: Evidence = rule_evidence("D6", sources::CNI_MAX_PODS);
 

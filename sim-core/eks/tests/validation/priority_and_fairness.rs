@@ -7,7 +7,7 @@ use crate::table::{Evidence, Tolerance, check_rows, rule_evidence};
 use sim_eks::Parameters;
 use sim_eks::api_op::Level;
 use sim_eks::ids::RequestRef;
-use sim_eks::internal::{Admission, FlowControl, ListSize, Width, deal};
+use sim_eks::state_machines::{Admission, FlowControl, ListSize, Width, deal};
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const NOMINAL_SEATS_EVIDENCE: Evidence = rule_evidence("C3 (a)", sources::CONTROL_PLANE_GUIDE);

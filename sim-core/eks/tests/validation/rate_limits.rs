@@ -6,11 +6,9 @@ use crate::sources;
 use crate::table::{Evidence, Row, Tolerance, calibration_evidence, check_rows, rule_evidence};
 use crate::vpc_cni_warm_pool::default_pool_settings;
 use sim_eks::ids::PodId;
-use sim_eks::internal::{AddressPool, PoolSettings};
-use sim_eks::internal::{Ec2Action, Ec2Api};
-use sim_eks::internal::{Fargate, NextLaunch};
-use sim_eks::internal::{ImageStore, PullSettings};
 use sim_eks::plan::Change;
+use sim_eks::preflight::{AddressPool, PoolSettings};
+use sim_eks::state_machines::{Ec2Action, Ec2Api, Fargate, ImageStore, NextLaunch, PullSettings};
 use sim_kernel::{SimDuration, SimTime};
 
 const EC2_THROTTLING_EVIDENCE: Evidence = rule_evidence("D3", sources::EC2_THROTTLING);
@@ -98,7 +96,7 @@ fn seconds_to_launch_3500_pods(burst: &str, cluster_rate: Option<&str>) -> f64 {
     if let Some(rate) = cluster_rate {
         scenario = scenario.set("fargate.cluster_rate", rate).set("fargate.cluster_burst", "1000");
     }
-    let mut fargate = Fargate::new(&scenario.plan);
+    let mut fargate = Fargate::from_spec(sim_eks::spec::Spec::of_plan(&scenario.plan));
     let (mut now, mut last) = (SimTime::ZERO, SimTime::ZERO);
     for pod in 0..3500 {
         fargate.queue_launch(now, PodId(pod));

@@ -3,7 +3,7 @@
 
 use crate::sources;
 use crate::table::{Evidence, Row, Tolerance, check_rows, rule_evidence};
-use sim_eks::internal::{AddressPool, PoolSettings};
+use sim_eks::preflight::{AddressPool, PoolSettings};
 use sim_kernel::SimDuration;
 
 const SECONDARY_IP_EVIDENCE: Evidence = rule_evidence("D4", sources::CNI_IP_TARGET_DOCS);

@@ -19,7 +19,7 @@ use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Distribution, DistributionError, DistributionKind, STANDARD_NORMAL_P95, lognormal_kind};
-use crate::internal::duration_text::{parse_typed_duration, time_unit};
+use crate::duration_text::{parse_typed_duration, time_unit};
 use crate::random::standard_normal_quantile;
 
 /// The name, syntax and arguments of a kind of distribution.

@@ -15,7 +15,7 @@ pub struct BoundedQueue<T> {
 impl<T> BoundedQueue<T> {
     /// Creates an empty queue for up to `capacity` customers. `usize::MAX` makes it unbounded.
     #[must_use]
-    pub fn new(capacity: usize) -> Self {
+    pub(crate) fn new(capacity: usize) -> Self {
         Self { waiting: VecDeque::new(), capacity, flow: Flow::default() }
     }
 
@@ -24,7 +24,7 @@ impl<T> BoundedQueue<T> {
     /// # Errors
     /// Returns `customer` if the queue is full.
     #[inline]
-    pub fn push(&mut self, customer: T) -> Result<(), T> {
+    pub(crate) fn push(&mut self, customer: T) -> Result<(), T> {
         self.flow.arrived += 1;
         if self.waiting.len() < self.capacity {
             self.waiting.push_back(customer);
@@ -37,14 +37,14 @@ impl<T> BoundedQueue<T> {
 
     /// Removes and returns the first customer.
     #[inline]
-    pub fn pop(&mut self) -> Option<T> {
+    pub(crate) fn pop(&mut self) -> Option<T> {
         let first = self.waiting.pop_front()?;
         self.flow.left += 1;
         Some(first)
     }
 
     /// Removes `customer` from any position in linear time. Returns false if it is not in the queue.
-    pub fn withdraw(&mut self, customer: &T) -> bool
+    pub(crate) fn withdraw(&mut self, customer: &T) -> bool
     where
         T: PartialEq,
     {
@@ -57,25 +57,14 @@ impl<T> BoundedQueue<T> {
     /// Returns the number of waiting customers.
     #[inline]
     #[must_use]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.waiting.len()
-    }
-
-    /// Returns whether the queue is empty.
-    #[inline]
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
-    }
-
-    /// Iterates over the waiting customers in arrival order.
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
-        self.waiting.iter()
     }
 
     /// Returns the arrival and departure counts.
     #[must_use]
-    pub fn flow(&self) -> Flow {
+    #[cfg(test)]
+    pub(crate) fn flow(&self) -> Flow {
         self.flow
     }
 }

@@ -82,22 +82,6 @@ impl<T: Copy> FifoServers<T> {
         found
     }
 
-    /// Sets the number of servers. After a decrease, the customers in service still finish. After an increase, call
-    /// [`FifoServers::start_next`] until it returns `None`.
-    pub fn set_servers(&mut self, servers: usize) {
-        self.server_count = servers;
-    }
-
-    /// Starts serving the first waiting customer if a server is free. Call this after adding servers.
-    pub fn start_next(&mut self) -> Option<T> {
-        if self.busy >= self.server_count {
-            return None;
-        }
-        let next = self.queue.pop()?;
-        self.busy += 1;
-        Some(next)
-    }
-
     /// Returns the number of customers in service.
     #[inline]
     #[must_use]
@@ -138,18 +122,6 @@ mod tests {
         assert!(station.withdraw(&3));
         assert_eq!([station.depart(), station.depart(), station.depart()], [Some(4), None, None]);
         assert_eq!(station.flow(), Flow { arrived: 4, left: 3, refused: 0, withdrawn: 1 });
-    }
-
-    #[test]
-    fn servers_can_be_added_and_removed() {
-        let mut station = FifoServers::new(1);
-        let _ = [1, 2, 3, 4].map(|customer| station.arrive(customer));
-        station.set_servers(3);
-        assert_eq!([station.start_next(), station.start_next(), station.start_next()], [Some(2), Some(3), None]);
-        station.set_servers(1);
-        assert_eq!([station.depart(), station.depart()], [None, None]);
-        assert_eq!((station.depart(), station.depart()), (Some(4), None));
-        assert_eq!(station.flow().inside(), 0);
     }
 
     #[test]

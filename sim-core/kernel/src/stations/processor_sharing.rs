@@ -110,13 +110,6 @@ impl<T: Copy> ProcessorSharing<T> {
         Some(first.customer)
     }
 
-    /// Returns the number of customers in service.
-    #[inline]
-    #[must_use]
-    pub fn inside(&self) -> usize {
-        self.inside.len()
-    }
-
     /// Returns the arrival and departure counts.
     #[must_use]
     pub fn flow(&self) -> Flow {

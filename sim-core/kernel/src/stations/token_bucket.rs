@@ -118,7 +118,8 @@ impl TokenBucket {
 
     /// Returns the number of calls to `take` and `take_many` that failed for lack of tokens.
     #[must_use]
-    pub fn refused(&self) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn refused(&self) -> u64 {
         self.refused
     }
 

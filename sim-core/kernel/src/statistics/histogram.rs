@@ -117,12 +117,6 @@ impl Histogram {
         Some(SimDuration::from_nanos(mean.try_into().expect("a mean is at most the largest value")))
     }
 
-    /// Returns the exact minimum.
-    #[must_use]
-    pub fn min(&self) -> Option<SimDuration> {
-        (self.count > 0).then_some(self.min)
-    }
-
     /// Returns the exact maximum.
     #[must_use]
     pub fn max(&self) -> Option<SimDuration> {
@@ -149,29 +143,8 @@ impl Histogram {
         Some(bucket_midpoint(index).clamp(self.min, self.max))
     }
 
-    /// Returns the result that [`Histogram::quantile`] would give for a histogram of `values`, which must be sorted in
-    /// ascending order. For a few values, this function is much faster than filling a histogram.
-    #[must_use]
-    pub fn quantile_of_sorted(values: &[SimDuration], q: f64) -> Option<SimDuration> {
-        let (min, max) = (*values.first()?, *values.last()?);
-        if q >= 1.0 {
-            return Some(max);
-        }
-        let rank = ((q * values.len() as f64).ceil() as usize).clamp(1, values.len());
-        Some(bucket_midpoint(bucket_index(values[rank - 1].as_nanos())).clamp(min, max))
-    }
-
-    /// Returns the fraction of values at or below `limit`, or `None` if the histogram is empty. All values in the
-    /// bucket that contains `limit` are included.
-    #[must_use]
-    pub fn share_at_most(&self, limit: SimDuration) -> Option<f64> {
-        let end = bucket_index(limit.as_nanos()) + 1;
-        let within: u64 = self.counts.iter().take(end).sum();
-        (self.count > 0).then(|| within as f64 / self.count as f64)
-    }
-
     /// Iterates over the non-empty buckets in ascending order.
-    pub fn buckets(&self) -> impl Iterator<Item = Bucket> + '_ {
+    pub(crate) fn buckets(&self) -> impl Iterator<Item = Bucket> + '_ {
         let filled = self.counts.iter().enumerate().filter(|&(_, &count)| count > 0);
         filled.map(|(index, &count)| Bucket {
             low: SimDuration::from_nanos(bucket_lower_bound(index)),
@@ -278,18 +251,6 @@ impl TryFrom<Sparse> for Histogram {
 mod tests {
     use super::*;
 
-    #[test]
-    fn quantile_of_sorted_matches_histogram() {
-        let values: Vec<SimDuration> = (1..40).map(|step: u64| SimDuration::from_nanos(step.pow(5))).collect();
-        for count in 0..values.len() {
-            let mut histogram = Histogram::default();
-            values[..count].iter().for_each(|value| histogram.record(*value));
-            for q in [0.0, 0.5, 0.99, 1.0] {
-                assert_eq!(Histogram::quantile_of_sorted(&values[..count], q), histogram.quantile(q), "{count} {q}");
-            }
-        }
-    }
-
     fn histogram_of(values: impl IntoIterator<Item = u64>) -> Histogram {
         let mut histogram = Histogram::default();
         for value in values {
@@ -330,8 +291,6 @@ mod tests {
         }
         assert_eq!(histogram.quantile(1.0), Some(SimDuration::from_millis(1_000)));
         assert_eq!(histogram.mean(), Some(SimDuration::from_nanos(500_500_000)));
-        let fraction = histogram.share_at_most(SimDuration::from_millis(250)).expect("values");
-        assert!((fraction - 0.25).abs() < 0.002, "{fraction}");
     }
 
     #[test]

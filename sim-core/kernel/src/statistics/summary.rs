@@ -23,7 +23,7 @@ impl Summary {
 
     /// Merges another summary into this one, using the formula of Chan, Golub and LeVeque.
     #[inline]
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         if other.count == 0 {
             return;
         }
@@ -55,7 +55,7 @@ impl Summary {
 
     /// Returns the unbiased variance, or `None` with fewer than two values.
     #[must_use]
-    pub fn variance(&self) -> Option<f64> {
+    pub(crate) fn variance(&self) -> Option<f64> {
         (self.count > 1).then(|| self.squares / (self.count - 1) as f64)
     }
 
@@ -67,13 +67,15 @@ impl Summary {
 
     /// Returns the minimum.
     #[must_use]
-    pub fn min(&self) -> Option<f64> {
+    #[cfg(test)]
+    pub(crate) fn min(&self) -> Option<f64> {
         (self.count > 0).then_some(self.min)
     }
 
     /// Returns the maximum.
     #[must_use]
-    pub fn max(&self) -> Option<f64> {
+    #[cfg(test)]
+    pub(crate) fn max(&self) -> Option<f64> {
         (self.count > 0).then_some(self.max)
     }
 }

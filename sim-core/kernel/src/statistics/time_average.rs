@@ -77,7 +77,8 @@ impl TimeAverage {
 
     /// Returns the maximum value. A value counts even if it was replaced at the instant when it was set.
     #[must_use]
-    pub fn max(&self) -> f64 {
+    #[cfg(test)]
+    pub(crate) fn max(&self) -> f64 {
         self.max
     }
 }

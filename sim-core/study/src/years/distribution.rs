@@ -53,7 +53,7 @@ impl DowntimeDistribution {
 
     /// Returns the `q`-quantile of yearly downtime in minutes, or `None` if it exceeds the limit that was passed to
     /// [`DowntimeDistribution::up_to`].
-    pub fn quantile(&self, q: f64) -> Option<f64> {
+    pub(crate) fn quantile(&self, q: f64) -> Option<f64> {
         let mut sum = 0.0;
         let reached = self.probabilities.iter().position(|probability| {
             sum += probability;

@@ -86,7 +86,6 @@ impl Counter {
 impl Traffic {
     /// Makes every source intermittent. While it sends, it sends one request in each `interval`, whatever its load.
     /// Call this before the first change.
-    #[doc(hidden)]
     #[must_use]
     pub fn intermittent(mut self, interval: SimDuration) -> Self {
         let mut sources_by_service = vec![Vec::new(); self.services.len()];
@@ -110,7 +109,6 @@ impl Traffic {
     }
 
     /// Makes intermittent sources send throughout a period, even if nothing changes.
-    #[doc(hidden)]
     pub fn send_throughout(&mut self, period: Range<SimTime>) {
         if let Some(all) = self.intermittent.as_mut().filter(|all| !all.sending_periods.contains(&period)) {
             self.control_events.schedule(period.start, ControlEvent::ResumeSources);
@@ -119,7 +117,6 @@ impl Traffic {
     }
 
     /// Returns whether all sources are intermittent, and pause because their requests succeed.
-    #[doc(hidden)]
     pub fn is_idle(&self) -> bool {
         let has_failing_pause = |all: &IntermittentSources| all.sources.iter().any(|it| it.failing_pause.is_some());
         self.intermittent.as_ref().is_some_and(|all| all.sending.is_empty() && !has_failing_pause(all))
@@ -140,7 +137,6 @@ impl Traffic {
     }
 
     /// Returns the final `flows` as if no client had moved on from a dead target, or `None` if none did.
-    #[doc(hidden)]
     pub fn with_waits_as_failures(&self, flows: &[Flow]) -> Option<Vec<Flow>> {
         let all = self.intermittent.as_ref().filter(|all| !all.dead_target_waits.is_empty())?;
         let mut flows = flows.to_vec();

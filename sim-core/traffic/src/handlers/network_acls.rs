@@ -14,7 +14,6 @@ use crate::traffic::Traffic;
 
 impl Traffic {
     /// Sets the disrupted subnet that `member` is in. `None` means that its subnet allows all traffic.
-    #[doc(hidden)]
     pub fn set_disrupted_subnet(&mut self, now: SimTime, member: SubnetMember, subnet: Option<DisruptedSubnet>) {
         if self.fabric.acls.subnet_of(member) == subnet {
             return;

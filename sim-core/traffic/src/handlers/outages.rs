@@ -8,7 +8,6 @@ use crate::traffic::Traffic;
 
 impl Traffic {
     /// Sets the root cause of the errors that an impaired Service returns from now on.
-    #[doc(hidden)]
     pub fn set_error_cause(&mut self, now: SimTime, service: ServiceId, cause: Cause) {
         if self.services[service.index()].error_cause != cause {
             self.stop_aggregating(now);
@@ -18,7 +17,6 @@ impl Traffic {
     }
 
     /// Sets the first of the Services whose names are outside the cluster, while the lookups of those names get no response.
-    #[doc(hidden)]
     pub fn set_unresolvable_from(&mut self, now: SimTime, first: Option<ServiceId>) {
         if self.first_unresolvable != first {
             self.stop_aggregating(now);

@@ -1,15 +1,14 @@
 //! Prepares the audit of one environment.
 
 use super::limits_file_with;
+use crate::RunOptions;
 use crate::cli::arguments::{self, Inputs, ScenarioArgs};
 use crate::cli::commands::model_loader::ModelLoader;
 use crate::cli::commands::patch::PatchWriter;
 use crate::cli::commands::run::format_run_command;
 use crate::cli::exit::Failure;
-use ekssim::RunOptions;
-use ekssim::studies::Audit;
-use scenarios::Imported;
-use scenarios::internal::ImportedEnvironment;
+use crate::studies::Audit;
+use scenarios::{Imported, ImportedEnvironment};
 
 type CommandFormatter<'a> = dyn Fn(&[String]) -> String + 'a;
 

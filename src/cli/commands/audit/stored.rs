@@ -1,12 +1,12 @@
 //! Keeps what `--patch` needs in an audit's `result.json`, and finds that result again.
 
+use crate::PROGRAM;
 use crate::cli::arguments::Inputs;
 use crate::cli::commands::patch::Change;
 use crate::cli::commands::report::read_study_result;
 use crate::cli::output::{DEFAULT_OUT_DIR, PATCH_JSON_KEY};
-use ekssim::PROGRAM;
-use reports::internal::answer::NextStep;
-use reports::internal::start_of_file;
+use reports::formats::write::start_of_file;
+use reports::results::short_answer::NextStep;
 use reports::{Question, StudyResult};
 use scenarios::Imported;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use super::incidents;
 use crate::cli::terminal::wrap_words;
-use reports::internal::causes::{Area, CAUSES};
+use reports::diagnosis::cause::{Area, CAUSES};
 
 /// The width of an entry on the terminal.
 pub(super) const COLUMNS: usize = 80;
@@ -42,7 +42,7 @@ impl Entry {
 
     /// Returns the command that simulates an incident.
     fn command(&self) -> String {
-        format!("ekssim run {} -f FILES {}", ekssim::studies::Audit::SCENARIO, self.action).trim_end().to_owned()
+        format!("ekssim run {} -f FILES {}", crate::studies::Audit::SCENARIO, self.action).trim_end().to_owned()
     }
 }
 

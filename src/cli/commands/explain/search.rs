@@ -3,7 +3,8 @@
 use super::entry::{COLUMNS, Topic};
 use super::terms;
 use crate::cli::terminal::wrap_words;
-use scenarios::internal::{Required, described_keys, described_step_kinds, search_words};
+use scenarios::word_search::{Required, search_words};
+use scenarios::{described_keys, described_step_kinds};
 use sim_eks::{DECLARATIONS, measures};
 
 /// The most results under one heading.

@@ -3,8 +3,8 @@
 use crate::cli::exit::Failure;
 use crate::cli::{shell, terminal};
 use reports::harmless;
-use scenarios::internal::{ENVIRONMENT_FILE, Proposal, propose_environments};
-use sim_eks::internal::{ListStyle, short_list};
+use scenarios::repository::{ENVIRONMENT_FILE, Proposal, propose_environments};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use std::path::Path;
 

@@ -3,7 +3,8 @@
 use crate::cli::commands::next_step::Next;
 use crate::cli::shell;
 use reports::harmless;
-use scenarios::internal::{MANIFESTS_DIFF, NoDiff, ValuesPatch};
+use scenarios::patch::manifest_diff::{MANIFESTS_DIFF, NoDiff};
+use scenarios::patch::sources::ValuesPatch;
 use scenarios::patch::{
     BY_SOURCE, COMPONENT, COPY, EKSCTL_DIFF, HELM_VALUES, ManualStep, ObjectPatch, POST_RENDERER, Patches, SIGNATURE,
     SourcePatches,

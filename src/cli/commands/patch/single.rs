@@ -2,10 +2,10 @@
 
 use super::instructions::escape_markdown;
 use crate::cli::exit::Failure;
-use ekssim::studies::WeaknessPatch;
-use reports::internal::answer::capitalized;
-use scenarios::internal::ChartEdit;
+use crate::studies::WeaknessPatch;
+use reports::results::sentence_format::capitalized;
 use scenarios::patch::Manifests;
+use scenarios::patch::sources::ChartEdit;
 use sim_eks::quantity::counted;
 
 /// The most characters of a weakness's name that its directory has.

@@ -8,7 +8,7 @@ use super::kubernetes::kubectl_call;
 use super::{Collector, print_note};
 use crate::cli::arguments::Snapshot;
 use crate::cli::exit::Failure;
-use scenarios::internal::{scraped_server, trim_scrape};
+use scenarios::{scraped_server, trim_scrape};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -6,7 +6,7 @@ use super::target_cluster::{TargetCluster, eks_host};
 use super::{Collector, optional, regional};
 use crate::cli::arguments::parse_aws_name;
 use crate::cli::exit::Failure;
-use scenarios::internal::Redactor;
+use scenarios::redact::Redactor;
 use serde_json::Value;
 
 /// A type of EKS resource, such as node groups. One AWS CLI call lists the names, and one further call describes each

@@ -4,7 +4,7 @@
 use super::MissingResource;
 use crate::cli::exit::Failure;
 use reports::WriteError;
-use reports::internal::{FileList, NewFile, OutputDirectory, replace_file, start_of_file};
+use reports::formats::write::{FileList, NewFile, OutputDirectory, replace_file, start_of_file};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs;

@@ -5,7 +5,7 @@ use super::cli_call::{CallError, CliCall};
 use super::{Collector, api_metrics, pod_metrics};
 use crate::cli::arguments::Snapshot;
 use crate::cli::exit::Failure;
-use scenarios::internal::{Redactor, redact_config_map};
+use scenarios::redact::{Redactor, redact_config_map};
 
 /// The built-in resource types that the importer reads or warns about. Secrets are never requested.
 ///

@@ -6,8 +6,7 @@
 use super::{RunOutcomes, ServiceOutcome};
 use sim_eks::record::{DetailedRecord, DownPeriod, DownReason, NeedKind, ServiceDowntime};
 use sim_eks::spec::{MemberState, ServiceGraph};
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedMap};
 
 /// Returns the downtimes that exceed their limit, followed by one entry for each additional root cause that would have
 /// exceeded the limit alone. `outcomes` are those of `record`, and `end` is the end of the run.

@@ -1,11 +1,9 @@
 //! The outcome of each service in one run.
 
 use super::roots::recorded_root;
-use sim_eks::internal::DownReasonKind;
 use sim_eks::objects::ServiceLimits;
-use sim_eks::record::{DetailedRecord, LimitDoubt, LimitStatus, ServiceDowntime, ServiceImpact};
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimDuration, SimTime};
+use sim_eks::record::{DetailedRecord, DownReasonKind, LimitDoubt, LimitStatus, ServiceDowntime, ServiceImpact};
+use sim_kernel::{SimDuration, SimTime, SortedMap};
 
 /// The total time for which a service was impaired in one way, in one run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! Reduces the outcomes of each service over all runs.
 
 use super::{ImpairedTime, Outcomes, ServiceOutcome};
-use reports::internal::is_comparable_outage;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use reports::diagnosis::blast_radius::is_comparable_outage;
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The outages of one service or dependency. Runs whose outage is much shorter than the longest are left out, because
 /// they probably have another cause.

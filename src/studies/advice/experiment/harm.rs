@@ -2,11 +2,10 @@
 
 use crate::Report;
 use reports::diagnosis::Diagnosis;
-use reports::internal::experiment::{CauseTrial, Effect, Experiment, Suspect};
-use reports::internal::judged_metric;
+use reports::diagnosis::experiment::{CauseTrial, Effect, Experiment, Suspect};
+use reports::diagnosis::verdict::limits::judged_metric;
 use sim_eks::record::{DetailedRecord, LimitStatus, SERVICES_OVER_LIMIT};
-use sim_study::internal::may_hide_miss;
-use sim_study::{NOT_SERVED_S, Objective, Unit};
+use sim_study::{NOT_SERVED_S, Objective, Unit, may_hide_miss};
 
 /// A run is clearly better than its original if it meets the target, or has at most this fraction of the harm.
 pub(super) const CLEARLY_LESS: f64 = 0.75;

@@ -4,15 +4,15 @@ use super::harm::CLEARLY_LESS;
 use crate::studies::shared::fixes::modified_cluster::{applicable_part, load_for_objectives_of};
 use crate::studies::shared::fixes::search::ModelLoader;
 use crate::studies::shared::remedies::{PeakDemand, Target, own_remedies};
+use reports::diagnosis::cause::{RemedyId, Role};
+use reports::diagnosis::experiment::{CauseTrial, Effect, Suspect, Trigger};
 use reports::diagnosis::{Diagnosis, RankedCause};
-use reports::internal::audit::Harm;
-use reports::internal::causes::{RemedyId, Role};
-use reports::internal::experiment::{CauseTrial, Effect, Suspect, Trigger};
-use reports::internal::significant;
+use reports::results::audit::Harm;
+use reports::significant;
 use sim_eks::Model;
 use sim_eks::plan::traffic::Demand;
 use sim_eks::spec::{Spec, StepSpec};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::sync::Arc;
 
 /// The most triggers that are taken away one by one.

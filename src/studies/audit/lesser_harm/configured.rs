@@ -12,12 +12,12 @@ use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::remedies::Evictor;
 use crate::studies::shared::root_cause::RootCause;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::internal::disruptions_allowed;
+use sim_eks::objects::DiagnosticKind;
+use sim_eks::preflight::disruptions_allowed;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Finding> {
     let without_probe = running_workloads(&survey.cluster.model).filter_map(|it| missing_readiness_probe(survey, it));
@@ -34,7 +34,7 @@ pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Findin
 /// Finds a NAT gateway through which the nodes of another zone reach the internet. An assumed one has its own warning.
 fn shared_nat_gateway(survey: &Survey) -> Option<Finding> {
     let model = Some(&survey.cluster.model).filter(|model| !model.has_diagnostic(DiagnosticKind::AssumedNat))?;
-    let zone = reports::internal::zone_of_shared_nat_gateway(&model.cluster)?;
+    let zone = reports::diagnosis::egress::zone_of_shared_nat_gateway(&model.cluster)?;
     let name = &model.cluster.zones[zone.index()].name;
     let cause = RootCause::new(
         Cause::SingleNatGateway,
@@ -58,7 +58,7 @@ fn evictable_work(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Finding> {
     let cron_jobs = cluster.model.objects.cron_jobs_without_retries.iter();
     let sets: Vec<String> = cron_jobs.map(|name| make_due(name)).collect();
     let with_all = (!sets.is_empty()).then(|| cluster.with_incident(&simulator.source, &sets).ok()).flatten();
-    let fitting = with_all.as_ref().map(sim_eks::fitting_groups);
+    let fitting = with_all.as_ref().map(sim_eks::preflight::fitting_groups);
     let (model, fitting) = with_all.as_ref().zip(fitting.as_ref()).unwrap_or((&cluster.model, &cluster.fitting_groups));
     let (mut findings, mut seen) = (Vec::new(), SortedSet::new());
     for workload in Spec::of(model).workloads().filter(|it| it.cannot_retry() && seen.insert(it.declared_name())) {

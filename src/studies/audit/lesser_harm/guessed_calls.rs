@@ -7,9 +7,9 @@ use crate::studies::audit::survey::{Cluster, Survey};
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::root_cause::{RootCause, service_object};
 use reports::diagnosis::Cause;
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use reports::show_value;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use sim_study::Unit;
 
 /// The runs in which a service is down, each with the downtime in seconds.

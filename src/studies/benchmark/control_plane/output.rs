@@ -4,11 +4,13 @@ use super::breaking_point::BreakingPoint;
 use super::{ControlPlaneBenchmark, ENDPOINT_MODES, Load, LoadKind, REPLICATIONS, supported_nodes};
 use crate::studies::benchmark::text_table;
 use crate::studies::shared::limits::tiers::{TIERS, TierReach, tier_name};
+use reports::answer::{Answer, Entry};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Entry, Label, Topic};
+use reports::results::short_answer::Topic;
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Detail, Row, StudyResult, show_value};
 use serde_json::json;
-use sim_eks::internal::control_plane_parameters;
+use sim_eks::preflight::control_plane_parameters;
 use sim_study::{Findings, Unit, VerdictStatus};
 
 fn count(amount: f64) -> String {

@@ -2,10 +2,10 @@
 
 use super::milestones::{MILESTONES, Milestone};
 use super::timeline::{RESOLUTION_S, Stage, Timeline};
-use reports::internal::{Agreement, MedianAndRange};
+use reports::formats::drill_timeline::{Agreement, MedianAndRange};
 use scenarios::drill::Observations;
-use sim_eks::internal::Transition::{self, *};
-use sim_kernel::internal::CompactSort;
+use sim_eks::recorder::Transition::{self, *};
+use sim_kernel::CompactSort;
 use std::collections::BTreeSet;
 
 /// The margin around the range of a stage's simulated durations, as a fraction of the range's width. An observed

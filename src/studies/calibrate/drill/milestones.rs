@@ -1,6 +1,6 @@
 //! The milestones of a drill. A milestone's stage is the time from its last prerequisite to the milestone.
 
-use sim_eks::internal::Transition::{self, *};
+use sim_eks::recorder::Transition::{self, *};
 
 /// The first or the last occurrence of a transition.
 #[derive(Debug)]

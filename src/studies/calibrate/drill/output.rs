@@ -4,13 +4,14 @@ use super::DrillComparison;
 use super::comparison::{ComparedStage, Comparison};
 use super::milestones::rule_of;
 use super::proposals::{Proposal, transitions_within};
-use reports::internal::answer::{Answer, Entry, Label};
-use reports::internal::{Agreement, ComparedMilestone, MedianAndRange};
+use reports::answer::{Answer, Entry};
+use reports::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
+use reports::results::study_result::label::Label;
 use reports::{Cell, Column, Detail, Row, StudyResult, set_flags, show_value};
 use scenarios::source::show_time;
 use serde_json::json;
-use sim_eks::internal::Transition;
 use sim_eks::quantity::counted;
+use sim_eks::recorder::Transition;
 use sim_study::{Unit, VerdictStatus};
 
 /// The minimum number of runs for a reliable comparison. Fewer runs greatly underestimate the model's range of results.

@@ -2,9 +2,9 @@
 //! same code, so that their transitions are filtered by the same rules.
 
 use super::milestones::{Milestone, is_pod_startup, rule_of};
-use sim_eks::internal::Occurrence;
-use sim_eks::internal::Transition::{self, *};
-use sim_kernel::internal::CompactSort;
+use sim_eks::recorder::Occurrence;
+use sim_eks::recorder::Transition::{self, *};
+use sim_kernel::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Kubernetes rounds its timestamps down to this many seconds, so a cause can seem to follow its effect.

@@ -2,9 +2,9 @@
 
 use scenarios::drill::Observations;
 use sim_eks::Model;
-use sim_eks::internal::Occurrence;
-use sim_eks::internal::Transition::{PodCreated, PodLost, PodReady};
 use sim_eks::quantity::counted;
+use sim_eks::recorder::Occurrence;
+use sim_eks::recorder::Transition::{PodCreated, PodLost, PodReady};
 use std::collections::BTreeSet;
 
 /// Removes the pods whose names do not start with the name of a simulated workload. If that would remove every new pod,

@@ -5,7 +5,9 @@ use crate::studies::shared::limits::limit::{Kind, Limit, Usage};
 use crate::studies::shared::margins::{Bound, Margin, main_container};
 use crate::studies::shared::remedies::{format_names, remedy_for_margin};
 use crate::studies::shared::settings::{node_group_setting, quote_path_segment, workload_setting};
-use scenarios::internal::{LARGEST_SUBNET_PREFIX, PlatformLimit, WorkloadGrowth, coredns};
+use scenarios::add_ons::coredns;
+use scenarios::growth::WorkloadGrowth;
+use scenarios::platform_limits::{LARGEST_SUBNET_PREFIX, PlatformLimit};
 use sim_eks::Model;
 use sim_eks::objects::QuotaResource;
 use sim_eks::spec::Spec;
@@ -217,7 +219,7 @@ fn enlarge_pods(model: &Model, load: &Margin, ratio: f64) -> Option<(String, Str
 
 fn is_unhealthy(model: &Model, group: usize) -> bool {
     let mut unhealthy =
-        model.diagnostics.iter().filter(|it| it.kind == sim_eks::internal::DiagnosticKind::UnhealthyStatus);
+        model.diagnostics.iter().filter(|it| it.kind == sim_eks::objects::DiagnosticKind::UnhealthyStatus);
     let objects =
         ["node group", "Auto Scaling group"].map(|noun| format!("{noun} {}", model.cluster.class_name(group)));
     unhealthy.any(|it| objects.contains(&it.object))

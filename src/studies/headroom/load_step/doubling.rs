@@ -2,10 +2,10 @@
 
 use super::SteppedCluster;
 use reports::show_value;
-use scenarios::internal::GrowingWorkloads;
+use scenarios::growth::GrowingWorkloads;
 use serde_json::{Map, Value, json};
 use sim_eks::Model;
-use sim_eks::internal::workloads_with_full_name;
+use sim_eks::plan::workloads_with_full_name;
 use sim_eks::record::{DetailedRecord, EventKind};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{StudyError, Unit};

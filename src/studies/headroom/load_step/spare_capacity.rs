@@ -9,7 +9,7 @@ use crate::studies::headroom::fix::Fix;
 use crate::studies::shared::limits::limit::Kind;
 use crate::studies::shared::request_targets::missed_target;
 use crate::studies::shared::settings::{node_group_setting, workload_setting};
-use scenarios::internal::{RequestLoad, WorkloadGrowth};
+use scenarios::growth::{RequestLoad, WorkloadGrowth};
 use sim_eks::objects::{Metric, MetricResource, MetricTarget};
 use sim_eks::spec::Spec;
 use sim_study::StudyError;

@@ -1,9 +1,9 @@
 //! Measures how much of a service one failure can take down, in a given placement of its pods.
 
 use super::Placement;
-use sim_eks::internal::ServingPod;
+use sim_eks::run::ServingPod;
 use sim_eks::spec::GraphService;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::cmp::Reverse;
 
 /// A set of nodes that fail together.

@@ -5,12 +5,12 @@
 
 use super::INCIDENT_DELAY;
 use crate::runs::Runner;
-use sim_eks::internal::{ServingPod, instances, node_with_most_pods, serving_pods_with_ordinals};
 use sim_eks::plan::ZoneId;
+use sim_eks::preflight::node_with_most_pods;
+use sim_eks::run::{ServingPod, instances, serving_pods_with_ordinals};
 use sim_eks::spec::{GraphService, Spec, StoreMember, StoreSpec};
 use sim_eks::{Model, Run};
-use sim_kernel::SimTime;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SimTime, SortedSet};
 use sim_study::{ReplicableModel, StudyError};
 use std::sync::Arc;
 

@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn fix_must_not_cause_the_first_miss() {
-        let model = Simulation::new("az-failure").load().expect("a built-in scenario");
+        let model = Simulation::new("zone-outage").load().expect("a built-in scenario");
         assert_eq!(accepted_verdict(&model, false, Missed), None);
         assert_eq!(accepted_verdict(&model, true, Missed), Some(Missed));
         assert_eq!(accepted_verdict(&model, true, Met), Some(Met));
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn fix_that_leaves_a_quorum_in_two_zones_is_inconclusive() {
-        let simulation = Simulation::new("az-failure")
+        let simulation = Simulation::new("zone-outage")
             .set("workload=null")
             .set("deployments=[{ name = 'store', replicas = 3, availability = 'quorum' }]")
             .set("cluster.node_groups.0.zones=['a', 'b']");

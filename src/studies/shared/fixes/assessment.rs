@@ -4,8 +4,8 @@ use super::search::FullRunResults;
 use crate::runs::Runner;
 use crate::runs::trial::{Outcomes, Task};
 use reports::VerdictStatus;
-use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
+use reports::diagnosis::blast_radius::BlastRadius;
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_study::{Findings, StudyError};
@@ -84,10 +84,10 @@ impl Assessment {
 
     /// Returns the objection to changes with which the cluster misses its first objective.
     pub(crate) fn describe_new_miss(&self) -> String {
-        let judgements = reports::internal::judge_deciding(&self.model.objectives, &self.findings);
+        let judgements = reports::diagnosis::verdict::judge_deciding(&self.model.objectives, &self.findings);
         let missed = judgements.iter().filter(|it| it.outcome == VerdictStatus::Missed);
         let targets: Vec<String> =
-            missed.map(|it| reports::internal::name_and_target(&it.objective).join(" ")).collect();
+            missed.map(|it| reports::answer::alternatives::name_and_target(&it.objective).join(" ")).collect();
         format!("in a retest, the changes cause a new miss ({})", targets.join(" and "))
     }
 

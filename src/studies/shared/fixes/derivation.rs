@@ -9,10 +9,10 @@ use crate::studies::shared::impact::Impact;
 use crate::studies::shared::remedies::{EditedObject, PeakDemand, Proposal, Target, Trait, own_remedies};
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
 use sim_eks::Model;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// One kind of harm that a weakness does.
 pub(crate) struct Symptom<'s> {

@@ -7,9 +7,8 @@
 use crate::runs::trial::is_external_client_metric;
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Plan;
-use sim_kernel::internal::CompactSort;
-use sim_study::internal::may_hide_miss;
-use sim_study::{Findings, Objective, Unit};
+use sim_kernel::CompactSort;
+use sim_study::{Findings, Objective, Unit, may_hide_miss};
 
 /// The smallest decrease of [`Goal::gap_to_objective`] that counts as an improvement. It corresponds to a metric that
 /// is about 5 % better.
@@ -79,7 +78,7 @@ impl Goal {
     /// different units can therefore be added.
     pub fn gap_to_objective(&self, plan: &Plan, findings: &Findings, extra_factor: f64) -> f64 {
         let objective = &self.objective;
-        let metric = reports::internal::judged_metric(&objective.measure, findings);
+        let metric = reports::diagnosis::verdict::limits::judged_metric(&objective.measure, findings);
         let Some(column) = findings.total.iter().position(|it| it.name == metric && objective.decides()) else {
             return 0.0;
         };
@@ -90,7 +89,7 @@ impl Goal {
             (false, Unit::Share) => (1.0 - value).max(0.0),
             (false, _) => 1.0 / (1.0 + value.max(0.0)),
         };
-        let excess = sim_study::internal::excess_metric(objective);
+        let excess = sim_study::excess_metric(objective);
         let excess = findings.total.iter().position(|estimate| estimate.name == excess);
         let (mut losses, mut unfinished, mut all_runs_meet) = (Vec::new(), 0, true);
         for run in &findings.runs {

@@ -3,12 +3,12 @@
 use crate::runs::trial::Trial;
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Remedy, Target, possible_causes, proposals};
 use reports::VerdictStatus;
+use reports::diagnosis::autoscaler_tags::MissingTag;
+use reports::diagnosis::verdict::judge_deciding;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use reports::internal::MissingTag;
-use reports::internal::judge_deciding;
 use sim_eks::Model;
 use sim_eks::record::SERVICES_OVER_LIMIT;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 use sim_study::Findings;
 
 /// The minimum fraction of a metric's loss, such as its downtime or its failed requests, that a cause must explain. A

@@ -10,11 +10,11 @@ use crate::runs::trial::{Task, Trial};
 use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::remedies::{PeakDemand, Proposal};
 use reports::diagnosis::Diagnosis;
-use scenarios::internal::ReplicaSafety;
+use scenarios::replica_safety::ReplicaSafety;
 use sim_eks::Model;
 use sim_eks::record::DEADLOCKED_ROLLOUTS;
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use sim_study::{Findings, StudyError};
 use std::cell::OnceCell;
 use std::sync::Arc;
@@ -84,7 +84,7 @@ pub(crate) fn applicable_part(
     let graph = OnceCell::new();
     let must_run_alone = |index| {
         let graph = graph.get_or_init(|| ServiceGraph::of(original));
-        let own = sim_eks::internal::workloads_with_full_name(original, &current.workload_full_name(index)).next();
+        let own = sim_eks::plan::workloads_with_full_name(original, &current.workload_full_name(index)).next();
         let own = own.filter(|own| *own < original.deployments.len());
         own.is_some_and(|own| matches!(ReplicaSafety::of(original, graph, own), ReplicaSafety::Unsafe(_)))
     };

@@ -5,10 +5,10 @@
 use super::derivation::DerivedFix;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::remedies::Proposal;
+pub(crate) use reports::answer::question::NOT_ENOUGH;
+use reports::diagnosis::cause::{Area, Role, Trait};
 use reports::diagnosis::{Cause, Subject};
-pub(crate) use reports::internal::NOT_ENOUGH;
-use reports::internal::audit::Harm;
-use reports::internal::causes::{Area, Role, Trait};
+use reports::results::audit::Harm;
 
 /// The fraction of a harm below which it counts as smaller. The value is an assumption.
 pub(crate) const SMALLER_HARM_FRACTION: f64 = 0.8;

@@ -4,11 +4,11 @@ use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::Layout;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Cause;
-use reports::internal::answer::format_names;
-use reports::internal::causes::Role;
-use scenarios::internal::ReplicaSafety;
+use reports::diagnosis::cause::Role;
+use reports::results::short_answer::format_names;
+use scenarios::replica_safety::ReplicaSafety;
 use sim_eks::Model;
-use sim_eks::internal::workloads_with_full_name;
+use sim_eks::plan::workloads_with_full_name;
 use sim_eks::spec::Spec;
 
 /// The reason why a weakness has no fix.

@@ -3,7 +3,7 @@
 
 use super::Assessment;
 use super::goals::{Goal, MIN_GAP_REDUCTION};
-use reports::internal::{is_judged_by_placement, judged_metric};
+use reports::diagnosis::verdict::limits::{is_judged_by_placement, judged_metric};
 use reports::{VerdictStatus, judge_all};
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::{Estimate, Findings, Objective};
@@ -45,7 +45,7 @@ impl Comparison<'_> {
     /// Like [`Comparison::difference_in`], but compares the requests over a latency target if some were not served.
     fn evidence_on(&self, objective: &Objective) -> Option<Estimate> {
         self.difference_in(objective).filter(|it| it.range.is_some()).or_else(|| {
-            let excess = sim_study::internal::excess_metric(objective);
+            let excess = sim_study::excess_metric(objective);
             sim_study::paired(&self.unchanged.findings, &self.changed.findings).into_iter().find(|it| it.name == excess)
         })
     }

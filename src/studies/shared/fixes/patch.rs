@@ -4,7 +4,9 @@ use super::derivation::{DerivedFix, merged};
 use super::format_cost;
 use crate::studies::shared::remedies::{Proposal, format_names, raise_counts};
 use crate::studies::shared::root_cause::WeaknessId;
-use reports::internal::answer::{Entry, NextStep, Topic, capitalized};
+use reports::answer::Entry;
+use reports::results::sentence_format::capitalized;
+use reports::results::short_answer::{NextStep, Topic};
 use reports::{Question, StudyResult};
 use serde::{Deserialize, Serialize};
 

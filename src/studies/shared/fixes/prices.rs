@@ -7,8 +7,8 @@ use crate::runs::Runner;
 use crate::runs::trial::Task;
 use crate::studies::shared::remedies::{Effort, Proposal};
 use crate::studies::shared::root_cause::WeaknessId;
-use reports::internal::causes::RemedyId;
-use sim_kernel::internal::SortedMap;
+use reports::diagnosis::cause::RemedyId;
+use sim_kernel::SortedMap;
 use sim_study::StudyError;
 use std::sync::Arc;
 

@@ -3,8 +3,10 @@
 use super::search::Search;
 use crate::studies::shared::remedies::{Proposal, Trait};
 use reports::Fix;
+use reports::answer::Entry;
 use reports::diagnosis::Cause;
-use reports::internal::answer::{Action, Entry, Label};
+use reports::results::short_answer::Action;
+use reports::results::study_result::label::Label;
 
 /// One recommended change.
 #[derive(Clone, Debug, PartialEq)]

@@ -17,8 +17,9 @@ pub(crate) use pruning::MarginalEffect;
 use super::derivation::DerivedFix;
 use super::goals::Goal;
 use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
-use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
-use super::modified_cluster::{applicable_part, load_for_objectives_of, with_proposal_merged};
+use super::modified_cluster::{
+    ClusterRunResults, ModifiedCluster, applicable_part, load_for_objectives_of, set_arguments_of, with_proposal_merged,
+};
 use super::patch::WeaknessPatch;
 use super::prices::Prices;
 use crate::runs::Runner;
@@ -27,11 +28,11 @@ use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Trait};
 pub(crate) use change_impact::Alternative;
 use change_impact::ChangeImpact;
+use reports::diagnosis::cause::RemedyId;
 use reports::diagnosis::{Diagnosis, Subject};
-use reports::internal::causes::RemedyId;
 use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use sim_study::{Findings, StudyError};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -63,7 +64,7 @@ pub(crate) fn loader_at_load_of<'a>(
     move |sets| {
         let mut model = load(sets)?;
         if is_quiet {
-            scenarios::internal::scale_in(&mut model);
+            scenarios::quiet_hour::scale_in(&mut model);
         }
         Some(model)
     }

@@ -2,12 +2,12 @@
 
 use super::limit::{Kind, Usage};
 use sim_eks::api_op::Level;
-use sim_eks::internal::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::objects::ObservedControlPlane;
 use sim_eks::plan::{WorkloadCall, WorkloadClient};
+use sim_eks::preflight::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::quantity::Tier;
 use sim_eks::{Model, Parameters};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 /// The fewest days until etcd is full that count as enough time to act. The value is an assumption.

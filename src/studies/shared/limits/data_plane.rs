@@ -5,10 +5,9 @@ use super::packing::{GroupLoad, Packer};
 use super::platform;
 use crate::studies::shared::remedies::format_names;
 use sim_eks::Model;
-use sim_eks::internal::{
-    ClusterSize, QuotaUse, dns_settings, fargate_size, is_subnet_size_assumed, offered, quota_use,
-};
 use sim_eks::plan::Offering;
+use sim_eks::platform::fargate_size;
+use sim_eks::preflight::{ClusterSize, QuotaUse, dns_settings, is_subnet_size_assumed, offered, quota_use};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
@@ -238,7 +237,7 @@ fn subnet_usage(model: &Model, groups: &[GroupLoad], fargate: &[(usize, u64)]) -
 
 /// Returns the use of CoreDNS and of the VPC resolver behind it. A cache on each node has neither limit.
 fn dns_usage(model: &Model, replicas: &[u32], pods: u64, nodes: u64) -> Vec<Usage> {
-    let found = scenarios::internal::coredns(model).filter(|_| !Spec::of(model).has_node_local_dns());
+    let found = scenarios::add_ons::coredns(model).filter(|_| !Spec::of(model).has_node_local_dns());
     let Some(servers) = found.map(|index| f64::from(replicas[index])) else { return Vec::new() };
     let parameters = &model.parameters.coredns;
     let (load, each) =

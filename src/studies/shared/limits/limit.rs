@@ -1,8 +1,8 @@
 //! A limit of the cluster, and the search for the growth at which it breaks.
 
-use scenarios::internal::PlatformLimit;
+use scenarios::platform_limits::PlatformLimit;
 use sim_eks::objects::QuotaResource;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The ratio between the growth factors at which all limits are checked.
 const SCAN_STEP: f64 = 1.25;

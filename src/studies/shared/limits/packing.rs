@@ -6,12 +6,13 @@
 //! which is too slow for the hundreds of growth factors that are tried here.
 
 use crate::studies::shared::pod_limit::usable_pod_slots;
-use scenarios::internal::{GrowingWorkloads, WorkloadGrowth, is_application, serves_daemon_set};
-use sim_eks::internal::{AddressPool, PoolSettings};
+use scenarios::audience::is_application;
+use scenarios::growth::{GrowingWorkloads, WorkloadGrowth, serves_daemon_set};
+use sim_eks::Model;
 use sim_eks::plan::{NodeGroup, Offering};
+use sim_eks::preflight::{AddressPool, Capacity, PoolSettings};
 use sim_eks::spec::Spec;
-use sim_eks::{Capacity, Model};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 
 /// Millicores, MiB, GPUs and pods.

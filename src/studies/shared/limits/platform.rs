@@ -2,12 +2,13 @@
 
 use super::limit::{Kind, Usage};
 use super::packing::GroupLoad;
-use scenarios::internal::{PlatformLimit, serves_daemon_set};
+use scenarios::growth::serves_daemon_set;
+use scenarios::platform_limits::PlatformLimit;
 use sim_eks::Model;
-use sim_eks::internal::ClusterSize;
 use sim_eks::objects::TargetGroup;
 use sim_eks::plan::NodeGroup;
 use sim_eks::plan::traffic::LoadBalancerKind;
+use sim_eks::preflight::ClusterSize;
 
 /// What is counted against a limit: the limit, who uses it, and how much.
 pub(super) type Demand = (&'static PlatformLimit, String, f64);

@@ -3,8 +3,8 @@
 use crate::RunOptions;
 use crate::runs::trial::{Task, Trial};
 use reports::Cell;
-use sim_eks::internal::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::plan::WorkloadCall;
+use sim_eks::preflight::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::quantity::Tier;
 use sim_eks::{Model, Parameters};
 use sim_kernel::SimDuration;

@@ -6,9 +6,9 @@ use super::replay::{self, GrowingLoad, Replay};
 use crate::RunOptions;
 use crate::runs::Runner;
 use crate::runs::trial::Task;
-use sim_eks::internal::control_plane_parameters;
+use sim_eks::preflight::control_plane_parameters;
 use sim_eks::quantity::Tier;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::StudyError;
 
 pub(crate) const TIERS: [Tier; 5] = [Tier::Standard, Tier::Xl, Tier::Xl2, Tier::Xl4, Tier::Xl8];

@@ -2,7 +2,7 @@
 
 use super::{Bound, Evidence, FittingNodes, Margin, Resource, main_container};
 use crate::studies::shared::cluster_incidents::running_workloads;
-use scenarios::internal::RequestLoad;
+use scenarios::growth::RequestLoad;
 use sim_eks::Model;
 
 /// Returns the load margin of each workload whose CPU usage is measured or stated, or whose requests have a stated cost.

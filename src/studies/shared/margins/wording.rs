@@ -3,11 +3,11 @@
 use super::{Bound, Evidence, Margin, Resource, history_of, judged_workloads};
 use reports::diagnosis::Cause;
 use reports::show_value;
-use scenarios::internal::show_memory;
+use scenarios::quantity::show_memory;
 use sim_eks::Model;
-use sim_eks::internal::NoteTopic;
 use sim_eks::objects::ContainerHistory;
 use sim_eks::quantity::counted;
+use sim_eks::spec::NoteTopic;
 use sim_study::Unit;
 
 /// The widest margin that an audit mentions. It is what the remedy for a thin one leaves.

@@ -6,10 +6,9 @@
 use super::scenario_queries::endpoint_access_changes;
 use super::{Edit, Effort, RemedyKind, Target, Trait, format_names, quote_path_segment};
 use reports::diagnosis::Subject;
-use scenarios::internal::is_stand_in_client;
+use scenarios::scenario::own_cluster::clients::is_stand_in_client;
 use sim_eks::Model;
-use sim_eks::internal::is_unknown_address;
-use sim_eks::plan::{Client, ClientLocation, EndpointAccess, Network, Peer, Rule, Subnet};
+use sim_eks::plan::{Client, ClientLocation, EndpointAccess, Network, Peer, Rule, Subnet, is_unknown_address};
 use sim_eks::spec::Spec;
 use std::net::IpAddr;
 

@@ -5,14 +5,14 @@ use super::scenario_queries::{affects_a_zone, has_rollout_of, surviving_fraction
 use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait};
 use reports::diagnosis::Subject;
-use scenarios::internal::declared_name;
-use scenarios::internal::is_application;
+use scenarios::audience::is_application;
+use scenarios::scenario::node_pools::declared_name;
 use sim_eks::Model;
 use sim_eks::objects::MoreReplicas;
 use sim_eks::plan::NodeGroup;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The fraction of a node's capacity that pods can be expected to fill. This value is an assumption.
 const PACKING_EFFICIENCY: f64 = 0.9;

@@ -5,9 +5,9 @@ use super::target::Workload;
 use super::{Proposal, Target, definitions};
 use crate::studies::shared::limits::limit::{Kind, Usage};
 use crate::studies::shared::limits::usage_today;
+use reports::diagnosis::cause::RemedyId;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::audit::Harm;
-use reports::internal::causes::RemedyId;
+use reports::results::audit::Harm;
 use sim_eks::Model;
 
 /// Returns the changes that suit a weakness, in the order of its cause's row. The first that the user's files accept

@@ -3,8 +3,8 @@
 
 use super::scenario_queries::{cpu_load_changes, memory_peaks_under_faults, surviving_fraction};
 use super::target::Workload;
-pub(super) use scenarios::internal::ASSUMED_RESPONSE_TIME_S;
-use scenarios::internal::RequestLoad;
+pub(super) use scenarios::growth::ASSUMED_RESPONSE_TIME_S;
+use scenarios::growth::RequestLoad;
 use sim_eks::Model;
 use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
 use sim_eks::spec::{Spec, StepSpec};
@@ -34,7 +34,7 @@ impl PeakDemand {
         let requests = RequestLoad::of_workloads(model);
         let milli_cpu =
             requests.iter().enumerate().map(|(index, it)| peak_cpu_load(model, index) as f64 + it.milli_cpu);
-        let (autoscalers, fitting_groups) = (model.pod_autoscalers(), sim_eks::fitting_groups(model));
+        let (autoscalers, fitting_groups) = (model.pod_autoscalers(), sim_eks::preflight::fitting_groups(model));
         PeakDemand {
             pod_autoscalers: autoscalers,
             eligible_node_groups: fitting_groups,

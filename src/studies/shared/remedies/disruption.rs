@@ -6,13 +6,12 @@
 use super::scenario_queries::has_rollout_of;
 use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait};
-use scenarios::internal::ReplicaSafety;
-use scenarios::internal::is_application;
-use sim_eks::internal::{NoteTopic, disruptions_allowed};
-use sim_eks::objects::LOST_NODE_TAINTS;
-use sim_eks::objects::{MoreReplicas, PodDisruptionBudget, PodSelector, UpdateStrategy};
+use scenarios::audience::is_application;
+use scenarios::replica_safety::ReplicaSafety;
+use sim_eks::objects::{LOST_NODE_TAINTS, MoreReplicas, PodDisruptionBudget, PodSelector, UpdateStrategy};
 use sim_eks::plan::{DisruptionBudget, WorkloadKind};
-use sim_eks::spec::{ServiceGraph, Spec};
+use sim_eks::preflight::disruptions_allowed;
+use sim_eks::spec::{NoteTopic, ServiceGraph, Spec};
 
 /// The recommended `tolerationSeconds` for the not-ready and unreachable taints.
 const SHORT_TOLERATION_S: f64 = 30.0;

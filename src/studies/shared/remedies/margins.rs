@@ -4,8 +4,8 @@ use super::demand::round_up;
 use super::target::Workload;
 use super::{Edit, Effort, PeakDemand, Proposal, Remedy, RemedyKind, quote_path_segment};
 use crate::studies::shared::margins::{Bound, Evidence, FittingNodes, Margin, main_container};
-use reports::internal::causes::RemedyId;
-use scenarios::internal::show_memory;
+use reports::diagnosis::cause::RemedyId;
+use scenarios::quantity::show_memory;
 use sim_eks::Model;
 
 /// The ratio of a new memory limit to the measured usage. This and the next ratios are assumptions.

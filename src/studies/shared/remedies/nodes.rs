@@ -7,11 +7,11 @@ use super::{Caution, Edit, Effort, RemedyKind, Target, Trait, format_list_value}
 use crate::studies::is_burstable;
 use reports::diagnosis::Subject;
 use sim_eks::Model;
-use sim_eks::internal::{DiskUsage, RootVolume};
+use sim_eks::model::{DiskUsage, RootVolume};
 use sim_eks::plan::{AutoscalerKind, Consolidation, NodeGroup, ZoneId};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 
 pub(super) const NODES_IN_ALL_ZONES: RemedyKind = RemedyKind {
     title: "run nodes in every zone for",

@@ -5,12 +5,12 @@
 use super::target::Workload;
 use super::{PeakDemand, Proposal, Remedy, Target, definitions};
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, MissingRequests};
+use reports::diagnosis::cause::RemedyId;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::answer::format_names;
-use reports::internal::causes::RemedyId;
-use scenarios::internal::is_application;
+use reports::results::short_answer::format_names;
+use scenarios::audience::is_application;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::spec::ServiceGraph;
 
 /// The highest chance that Fargate may have of putting all CoreDNS pods into one zone. The value is an assumption.

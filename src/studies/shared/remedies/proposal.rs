@@ -3,11 +3,11 @@
 use super::target::Workload;
 use super::{Remedy, RemedyId, RemedyKind, Trait, definitions, quote_path_segment};
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::answer::format_names;
-use scenarios::internal::{EditEffect, EditedObject as EditedPart};
+use reports::results::short_answer::format_names;
+use scenarios::{EditEffect, EditedObject as EditedPart};
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The effort that a remedy requires from the cluster owner. The search tests remedies in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

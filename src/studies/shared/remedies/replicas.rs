@@ -4,7 +4,7 @@ use super::disruption::budget_needs_second_pod;
 use super::placement::failure_domain_spread_settings;
 use super::target::Workload;
 use super::{Cause, Caution, Edit, Effort, RemedyKind, Target, Trait};
-use scenarios::internal::ReplicaSafety;
+use scenarios::replica_safety::ReplicaSafety;
 use sim_eks::objects::{Availability, MoreReplicas, QuotaResource, ResourceQuota, ScalingRules, SelectPolicy};
 use sim_eks::plan::WorkloadKind;
 use sim_eks::quantity::counted;

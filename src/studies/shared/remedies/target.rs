@@ -1,16 +1,15 @@
 //! Selects the workloads, node groups, load balancers and calls that a remedy should change.
 
 use super::{Edit, PeakDemand, quote_path_segment};
+use reports::diagnosis::autoscaler_tags::MissingTag;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::MissingTag;
-use scenarios::internal::{ReplicaSafety, keeps_data};
+use scenarios::replica_safety::{ReplicaSafety, keeps_data};
 use sim_eks::Model;
-use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::{Container, HorizontalPodAutoscaler, PodTemplate};
 use sim_eks::plan::traffic::{Call, LoadBalancer, Server};
-use sim_eks::plan::{NodeGroup, PlannedWorkload};
+use sim_eks::plan::{NodeGroup, PlannedWorkload, workloads_with_full_name};
 use sim_eks::spec::{ServiceGraph, Spec, WorkloadSpec};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The input of a remedy: the cause of a missed objective, and the objects of the model that the remedy should change.
 #[derive(Clone, Copy)]

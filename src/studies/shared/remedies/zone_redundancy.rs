@@ -5,7 +5,7 @@ use super::scenario_queries::{affects_a_zone, zone_count};
 use super::target::Workload;
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The number of zones that a majority needs to survive the loss of any one of them.
 const QUORUM_ZONES: usize = 3;

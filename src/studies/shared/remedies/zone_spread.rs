@@ -13,7 +13,7 @@ use super::target::Workload;
 use sim_eks::objects::{ZONE_LABEL, canonical_label};
 use sim_eks::plan::{NodeGroup, Operator, ZoneId};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 impl<'m> Workload<'m> {
     /// Returns the node groups and NodePools that the pods fit on.

@@ -10,13 +10,12 @@ use crate::runs::trial::RunOutcomes;
 use reports::diagnosis::{Cause, Diagnosis, Stage};
 use reports::{Judgement, VerdictStatus};
 use scenarios::assumptions::{AppliedAssumption, Mechanism};
-use sim_eks::internal::DownReasonKind;
 use sim_eks::plan::Change;
 use sim_eks::plan::traffic::LoadBalancerKind;
 use sim_eks::record::EventKind::{self, *};
-use sim_eks::record::{DownReason, NeedKind, is_about_dependencies, is_about_requests};
+use sim_eks::record::{DownReason, DownReasonKind, NeedKind, is_about_dependencies, is_about_requests};
 use sim_eks::spec::{Spec, StepSpec};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The relevance score that a mechanism gets if the diagnosis names it as the only cause of a missed objective. The
 /// score is added to the mechanism's entry in `RelevanceCriteria::weights_by_metric_kind`.

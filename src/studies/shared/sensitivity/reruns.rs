@@ -7,14 +7,15 @@ use crate::RunOptions;
 use crate::runs::Runner;
 use crate::runs::run_source::with_metric_collection;
 use reports::VerdictStatus;
-use reports::internal::judged_metric;
-use reports::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};
+use reports::diagnosis::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};
+use reports::diagnosis::verdict::limits::judged_metric;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model, ModelRun};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{Findings, RunCache, StudyError, recorded};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The minimum number of reruns that is needed to overturn a verdict. When a value is first tested, the budget for this
 /// many reruns is reserved.
@@ -90,7 +91,7 @@ impl<'a> RerunScheduler<'a> {
     ) -> Result<(), StudyError> {
         let (runner, done) = (Runner::new(study)?, AtomicU32::new(0));
         let metrics = self.sensitivity.objectives.iter().map(|reference| reference.objective.measure.as_str());
-        let collection = Collection::for_metrics(metrics);
+        let collection = Collection::for_only(metrics);
         loop {
             let mut round = self.plan_round(&candidates, Self::desired_runs);
             if round.is_empty() {

@@ -3,14 +3,13 @@
 //! The description of each platform says how often its nodes are replaced, and the engine replaces them.
 
 use super::{BASELINE_SCENARIO, MAX_WORKLOADS_ROLLED_OUT, Variant, Year, YearlyIncident, equally_likely};
-use scenarios::internal::{node_upgrade_setting, spot_frequency};
-use scenarios::{applications, change_of};
+use scenarios::catalogue::prices::spot_frequency;
+use scenarios::{applications, change_of, node_upgrade_setting};
 use serde_json::Value;
-use sim_eks::internal::{Replacements, SpotFrequency};
 use sim_eks::plan::{NodeGroup, WorkloadKind};
+use sim_eks::platform::{Replacements, SpotFrequency};
 use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimDuration, SortedMap};
 use sim_study::years::Rate;
 
 /// The names of the routine changes whose yearly rates the user can override, besides `rollout`.

@@ -10,7 +10,7 @@ use crate::studies::size::request_range::SizeRange;
 use crate::studies::size::run_analysis;
 use crate::studies::size::running_nodes::RunningNodes;
 use crate::studies::size::search::{CandidateState, Question, SearchState};
-use reports::internal::added_defect;
+use reports::diagnosis::judge::added_defect;
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_study::VerdictStatus;

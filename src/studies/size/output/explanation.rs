@@ -17,9 +17,11 @@ use crate::studies::size::search::{
     CandidateState, ComparisonResults, Question, SearchState, SizeCandidate, SizeSearch,
 };
 use crate::studies::size::size_sequence::has_zone_failure;
-use reports::internal::answer::{Entry, Label, Topic};
+use reports::answer::Entry;
+use reports::results::short_answer::Topic;
+use reports::results::study_result::label::Label;
 use reports::{Column, RunWarning};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_study::{Unit, VerdictStatus};
 
@@ -112,7 +114,7 @@ impl ChosenSize<'_> {
             it.measure != failing.metric()
                 && replications_that_miss(it, &self.trial.findings).into_iter().next().is_some()
         });
-        let is_counted = !has_other_misses && warnings.iter().any(reports::internal::is_met_on_average);
+        let is_counted = !has_other_misses && warnings.iter().any(reports::diagnosis::run_warnings::is_met_on_average);
         Some(Label::Caveat.entry(if is_counted { reason } else { format!("{}, and {reason}", failing.describe()) }))
     }
 

@@ -5,8 +5,8 @@ use crate::StoppingRule;
 use crate::runs::trial::{Task, Trial};
 use crate::studies::size::confirmation::Confirmation;
 use crate::studies::size::run_analysis;
-use reports::internal::{SAME_PRICE_FACTOR, gain_for_users};
-use sim_kernel::internal::SortedSet;
+use reports::answer::alternatives::{SAME_PRICE_FACTOR, gain_for_users};
+use sim_kernel::SortedSet;
 use sim_study::{StudyError, VerdictStatus};
 
 /// After this many inconclusive candidates, the search assumes that more runs would not settle the objective at any

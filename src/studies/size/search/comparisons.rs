@@ -9,9 +9,9 @@ use crate::studies::size::output;
 use crate::studies::size::pricing::{monthly_cost, run_to_measure_cost};
 use crate::studies::size::request_range::SizeRange;
 use reports::Row;
-use reports::internal::{Evidence, judge};
+use reports::diagnosis::judge::{Evidence, judge};
 use sim_eks::Model;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 use sim_study::{StudyError, VerdictStatus};
 use std::sync::Arc;
 
@@ -48,8 +48,11 @@ impl<'s> SearchState<'s> {
     /// is inconclusive and Fargate may be the cheapest sufficient option.
     fn evaluate_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
         let Some(FargateOption::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
-        let added_defect =
-            self.search.current_model.as_ref().and_then(|today| reports::internal::added_defect(today, &choice.model));
+        let added_defect = self
+            .search
+            .current_model
+            .as_ref()
+            .and_then(|today| reports::diagnosis::judge::added_defect(today, &choice.model));
         let requires_services_up = self.search.rejects_avoidable_outages;
         let best = self.chosen.as_ref().filter(|_| self.are_objectives_met());
         let best_ec2_cost_usd = best.and_then(|(at, _)| self.candidate_states[*at].monthly_cost_usd);

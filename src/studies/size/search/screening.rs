@@ -11,7 +11,7 @@ use crate::studies::size::running_nodes::RunningNodes;
 use crate::studies::size::size_sequence::has_zone_failure;
 use crate::studies::size::{output, pricing, run_analysis, user_charts};
 use sim_eks::Model;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::{StudyError, VerdictStatus};
 
 impl SizeSearch {

@@ -19,7 +19,7 @@ use crate::studies::size::{groups, other_types, usage_objectives};
 use scenarios::measured;
 use sim_eks::quantity::counted;
 use sim_eks::{Model, Plan};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Objective;
 use std::sync::Arc;
 
@@ -349,7 +349,7 @@ impl CandidateBuilder<'_> {
     }
 
     pub(super) fn build_fargate_option(&self) -> FargateOption {
-        let obstacles = scenarios::internal::fargate_obstacles(self.base_model);
+        let obstacles = scenarios::scenario::architecture::fargate::fargate_obstacles(self.base_model);
         if !obstacles.is_empty() {
             return FargateOption::Impossible(format!("it does not support {}", format_name_list(&obstacles)));
         }

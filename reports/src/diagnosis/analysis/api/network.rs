@@ -4,9 +4,8 @@ use crate::diagnosis::analysis::{events, faults};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::Model;
 use sim_eks::api_op::ClientClass;
-use sim_eks::internal::BlockReason;
 use sim_eks::quantity::show_duration;
-use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
+use sim_eks::record::{ApiFailures, BlockReason, Blockage, DetailedRecord};
 use sim_kernel::SimTime;
 
 /// Returns the cause of requests that failed on a blocked network path. The `Part` has amount 1, and the caller scales

@@ -35,8 +35,9 @@ fn has_run_out_of_memory(record: &DetailedRecord) -> bool {
 }
 
 pub(super) fn describe_peak_demand(record: &DetailedRecord) -> Option<String> {
-    busiest_resource(record)
-        .map(|(resource, demand)| format!("demand for the {} peaks at {}", resource.words(), show(Unit::Share, demand)))
+    busiest_resource(record).map(|(resource, demand)| {
+        format!("demand for the {} peaks at {}", resource.description(), show(Unit::Share, demand))
+    })
 }
 
 /// Returns the cause of an `api.rejected` or `limit.*` (peak utilization) metric. The `Part` has amount 1, and the
@@ -45,7 +46,7 @@ pub(super) fn limit_or_rejection_cause(model: &Model, record: &DetailedRecord, m
     let controller_resources = [Resource::Scheduler, Resource::SchedulerClient, Resource::ControllerClients];
     let part = match controller_resources.into_iter().find(|kind| metric.strip_prefix("limit.") == Some(kind.name())) {
         Some(resource) => {
-            let text = format!("creating and deleting pods uses the {}", resource.words());
+            let text = format!("creating and deleting pods uses the {}", resource.description());
             Part::new(Stage::Queueing, Cause::ControllerRate, Subject::Cluster, 1.0, text)
         }
         None => overload_cause(model, record, Level::ALL.into_iter().find(|level| metric.ends_with(level.name()))),

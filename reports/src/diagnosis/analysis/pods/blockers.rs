@@ -12,8 +12,7 @@ use sim_eks::fault::Target;
 use sim_eks::plan::{AutoscalerKind, NodeAutoscaler};
 use sim_eks::record::{BlockedPath, EventKind, PodWait, SUBNET_IS_FULL, TimelineEvent, WaitPhase};
 use sim_eks::spec::StepSpec;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimDuration};
 
 /// The minimum time for which the Cluster Autoscaler and Karpenter back off from a node group or instance type after a
 /// failed launch.

@@ -3,7 +3,7 @@
 use super::indexed_run::IndexedRun;
 use super::phases::part_blaming_cluster;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
-use sim_eks::internal::RootVolume;
+use sim_eks::model::RootVolume;
 use sim_eks::record::{EventKind, TimelineEvent};
 
 /// The kinds of event with which a kubelet evicts a pod for its disk.

@@ -7,8 +7,7 @@ use super::preconditions::{PodRemovalReason, find_disruption, zone_rebalancing_c
 use crate::diagnosis::analysis::events::describe_event;
 use crate::diagnosis::analysis::ip_addresses::exhausted_subnet_cause;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
-use sim_eks::internal::HarmKind;
-use sim_eks::record::{EventKind, SUBNET_IS_FULL, TimelineEvent};
+use sim_eks::record::{EventKind, HarmKind, SUBNET_IS_FULL, TimelineEvent};
 
 /// Returns the cause of each event that is `harm`. Amounts are counts of events.
 pub(in crate::diagnosis::analysis) fn diagnose(run: &IndexedRun<'_>, harm: HarmKind) -> Vec<Part> {

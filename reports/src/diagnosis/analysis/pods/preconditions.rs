@@ -411,7 +411,7 @@ fn placement_precondition(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: 
         return Some(single_replica_cause(run, loss, ""));
     }
     if run.has_zone_failed(zone, (at, at)) && loss.previous_locations.iter().all(|(_, other)| *other == zone) {
-        let groups = sim_eks::fitting_groups(run.model).get(workload).cloned().unwrap_or_default();
+        let groups = sim_eks::preflight::fitting_groups(run.model).get(workload).cloned().unwrap_or_default();
         let zones =
             match BTreeSet::from_iter(groups.iter().flat_map(|it| &run.model.cluster.node_groups[*it].zones)).len() {
                 0 => run.model.cluster.zones.iter().filter(|it| it.in_cluster).count() as u32,

@@ -5,7 +5,7 @@ use super::indexed_run::{IndexedRun, TimeWindow, overlap, window_seconds};
 use super::{phases, preconditions};
 use crate::diagnosis::Part;
 use sim_eks::record::{PodWait, WaitPhase, WaitStep, WorkloadWaits};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// One phase, such as scheduling or the image pull, of a pod's wait to become Ready.
 #[derive(Clone, Copy, Debug)]

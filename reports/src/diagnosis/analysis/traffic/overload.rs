@@ -15,8 +15,7 @@ use sim_eks::plan::traffic::{Reuse, TrafficDistribution};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailedCheck, FailureCause, ServerLoad, ServerState, WorkloadLoad};
 use sim_eks::spec::StepSpec;
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 
 /// The highest utilization at which pods can keep up with their requests.
 const SATURATION_UTILIZATION: f64 = 0.95;

@@ -5,7 +5,7 @@ use super::{overload, weighted_episode_causes};
 use crate::diagnosis::Part;
 use crate::diagnosis::analysis::metrics::scale_to_total;
 use crate::diagnosis::analysis::pods::{IndexedRun, only_fails_probes};
-use sim_eks::internal::CallGraph;
+use sim_eks::model::CallGraph;
 use sim_eks::record::{RequestLoss, SYNTHETIC_LOSS};
 
 /// Returns the causes of the requests to `service` that failed during `span`. Amounts are relative weights.

@@ -5,7 +5,7 @@ use crate::results::numbers::{format_run_count, show};
 use crate::results::summary::count_with_noun;
 use crate::results::text::harmless;
 use serde::Serialize;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 
 use super::matrix::{Cell, Column, Matrix, Row, Severity};
 use serde::Serialize;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 
 const ROWS_MAX: usize = 7;

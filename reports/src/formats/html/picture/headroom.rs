@@ -3,7 +3,7 @@
 use super::{Line, Mark, Picture, cell, cell_text, field, keep_foremost};
 use crate::results::summary::count_with_noun;
 use crate::results::{Row, StudyResult, VerdictStatus};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::Unit;
 
 pub(super) fn bars(result: &StudyResult) -> Option<Picture> {

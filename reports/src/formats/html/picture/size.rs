@@ -3,7 +3,7 @@
 use super::{Line, Mark, Picture, field, keep_foremost, monthly_cost, unmet_objectives};
 use crate::results::sentence_format::capitalized;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 pub(super) fn cost_steps(result: &StudyResult) -> Picture {
     let mut rows = Vec::from_iter(&result.rows);

@@ -4,7 +4,7 @@
 use super::{SUITE_1, SUITE_2, SUITE_3, suite_2_overrides};
 use sim_eks::Plan;
 use sim_eks::plan::{PlannedWorkload, WorkloadKind};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The namespaces of cluster add-ons.
 pub(crate) const ADD_ON_NAMESPACES: [&str; 2] = ["kube-system", "karpenter"];
@@ -13,11 +13,11 @@ pub(crate) const ADD_ON_NAMESPACES: [&str; 2] = ["kube-system", "karpenter"];
 const CHANGED_WORKLOADS_MAX: usize = 50;
 
 /// Whether a workload is an application: neither a Job nor an add-on.
-pub fn is_application(workload: &PlannedWorkload) -> bool {
+pub(crate) fn is_application(workload: &PlannedWorkload) -> bool {
     workload.control.job.is_none() && !ADD_ON_NAMESPACES.contains(&&*workload.namespace)
 }
 
-/// Returns the plan's application workloads (see [`is_application`]) that have at least one replica.
+/// Returns the plan's application workloads (see `is_application`) that have at least one replica.
 pub fn applications(plan: &Plan) -> impl Iterator<Item = &PlannedWorkload> {
     plan.deployments.iter().filter(|workload| is_application(workload) && workload.replicas > 0)
 }

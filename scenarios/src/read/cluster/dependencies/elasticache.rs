@@ -5,9 +5,8 @@
 
 use super::{DependencyCandidate, Object, distinct_zones, non_blank_text, read_host_names, read_zone};
 use crate::tables::diagnostics::Diagnostics;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::DependencyKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::{DependencyKind, DiagnosticKind};
+use sim_kernel::SortedMap;
 
 /// The ElastiCache resources, by name.
 #[derive(Debug, Default)]

@@ -4,7 +4,7 @@
 
 use super::{DependencyCandidate, Object, distinct_zones, non_blank_text, read_host_names, read_zone};
 use sim_eks::objects::DependencyKind;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// Instances and clusters by their identifiers.
 #[derive(Debug, Default)]

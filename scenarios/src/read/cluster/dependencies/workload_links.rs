@@ -8,9 +8,9 @@ use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::import_notes::DEPENDENCY_COUNT_KEYS;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::DependencyKind;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{DependencyKind, Diagnostic, DiagnosticKind};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The maximum number of names in a message.
 const LISTED_NAMES_MAX: usize = 3;

@@ -6,8 +6,8 @@ use crate::resolve::scenario::network::subnets::NO_GATEWAY_KEYWORD;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, SettingGroup};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The default route of a subnet.
 #[derive(Clone, Debug, PartialEq, Eq)]

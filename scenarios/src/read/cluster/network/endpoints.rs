@@ -6,10 +6,9 @@ use crate::resolve::scenario::network::KARPENTER_ONLY_ENDPOINTS;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::AwsService;
-use sim_kernel::internal::SortedMap;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// Writes the scenario key `vpc_endpoints`. It lists each AWS service that every private subnet in `node_subnets` can reach
 /// through a VPC endpoint. The list is written even if it is empty, so that it overrides the endpoints of an eksctl

@@ -7,8 +7,8 @@ use super::security_groups::SecurityGroup;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use ipnet::Ipv4Net;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 use std::net::Ipv4Addr;
 
 /// The imported resources of all VPCs, by ID.

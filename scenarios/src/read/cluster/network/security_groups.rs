@@ -10,7 +10,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
 use ipnet::IpNet;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 #[derive(Debug)]
 pub(super) struct SecurityGroup {
@@ -56,7 +56,7 @@ impl SecurityGroup {
 
 /// Reads the rules for TCP, with those for UDP in their place on the port of DNS.
 fn read_rules(group: Object<'_>, key: &str) -> Vec<Rule> {
-    const DNS: u64 = sim_eks::internal::DNS_PORT as u64;
+    const DNS: u64 = sim_eks::record::DNS_PORT as u64;
     let has_dns = |rule: &Rule| (rule.port_range.0..=rule.port_range.1).contains(&DNS);
     let of_udp =
         Vec::from_iter(group.items(&[key]).flat_map(|it| rules_of_permission(it, ["udp", "17"])).filter(has_dns));

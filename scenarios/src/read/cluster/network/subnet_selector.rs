@@ -15,7 +15,7 @@ use super::super::Object;
 use super::resources::{Subnet, non_empty_string};
 use crate::resolve::scenario::node_group_discovery::has_placeholder;
 use crate::tables::tree::Line;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The prefixes of the subnet tags that every input format preserves, besides `Name`. `ekssim snapshot` may drop other
 /// tags.

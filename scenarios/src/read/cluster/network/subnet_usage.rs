@@ -7,8 +7,8 @@ use super::subnet_selector::{InputGaps, SelectorOutcome, SubnetSelector};
 use crate::known::catalogue::{self, InstanceType};
 use crate::tables::tree::Line;
 use sim_eks::Parameters;
-use sim_eks::internal::{AddressPool, PoolSettings};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::preflight::{AddressPool, PoolSettings};
+use sim_kernel::{SortedMap, SortedSet};
 use std::net::Ipv4Addr;
 
 /// A node group, NodePool or Fargate profile, by name.

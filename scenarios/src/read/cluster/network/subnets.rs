@@ -11,8 +11,8 @@ use crate::known::catalogue;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use sim_eks::Parameters;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The subnets that the scenario lists, and the node groups, NodePools and Fargate profiles that use each subnet.
 #[derive(Debug, Default)]

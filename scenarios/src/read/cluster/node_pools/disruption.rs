@@ -5,7 +5,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::text::problem::quoted;
 use crate::text::typed_quantity::is_informal_duration;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// The duration that stands for Karpenter's `Never`: ten years, which is longer than any run.
 const NEVER_DURATION: &str = "87600h";

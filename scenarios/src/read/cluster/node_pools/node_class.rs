@@ -6,7 +6,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::quantity::parse_memory;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// Kubelet settings that change a node's allocatable resources.
 const KUBELET_RESERVATION_KEYS: [&str; 4] = ["podsPerCore", "kubeReserved", "systemReserved", "evictionHard"];

@@ -4,7 +4,7 @@ use super::parameters::Parameters;
 use super::{Step, steps};
 use crate::read::fis::targets::{Keys, Resolver};
 use crate::text::problem::quoted;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::Resources;
 use sim_kernel::SimDuration;
 

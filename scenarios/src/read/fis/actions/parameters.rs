@@ -4,7 +4,7 @@ use crate::read::fis::Context;
 use crate::read::fis::document::{Action, Text, TextMap};
 use crate::read::fis::schedule::parse_action_duration;
 use crate::text::problem::quoted;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_kernel::SimDuration;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;

@@ -3,8 +3,7 @@
 use super::{Candidate, Keys, Population, Resolver, into_keys, resource_id};
 use crate::read::fis::document::Text;
 use crate::text::problem::quoted;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::Node;
+use sim_eks::objects::{DiagnosticKind, Node};
 use sim_eks::plan::{NodeGroup, ZoneId};
 use std::collections::BTreeMap;
 

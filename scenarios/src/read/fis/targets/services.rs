@@ -1,8 +1,7 @@
 //! Targets that are VPC endpoints, databases, caches or the cluster itself.
 
 use super::{Candidate, Resolver, list, resource_id};
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
+use sim_eks::objects::{Dependency, DependencyKind, DiagnosticKind, InstanceZone};
 use sim_eks::plan::ZoneId;
 
 impl<'a> Resolver<'a> {

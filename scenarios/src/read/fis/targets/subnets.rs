@@ -2,7 +2,7 @@
 
 use super::{Candidate, Keys, Resolver, resource_id};
 use crate::read::fis::document::Selection;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{Subnet, ZoneId};
 
 type Subnets<'a> = Vec<Candidate<'a, &'a Subnet>>;

@@ -5,7 +5,7 @@ use crate::read::fis::document::{Text, value_of};
 use crate::read::fis::label_selector::LabelSelector;
 use crate::resolve::scenario::node_group_discovery::has_placeholder;
 use crate::text::problem::quoted;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::{PlannedWorkload, ZoneId};
 use sim_eks::spec::Spec;
 

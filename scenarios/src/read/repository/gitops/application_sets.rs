@@ -8,7 +8,7 @@ use crate::tables::manifests::value::Value;
 use crate::text::source;
 use crate::text::yaml::parse_documents;
 use glob::{MatchOptions, Pattern};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::{Path, PathBuf};
 
 const APPLICATIONS_MAX: usize = 1_000;

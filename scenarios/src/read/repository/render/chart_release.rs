@@ -144,7 +144,7 @@ fn unpack(archive: &Path, bytes: &[u8]) -> Vec<(PathBuf, Vec<u8>)> {
 }
 
 /// Returns the key under which a chart has the values of the staged subchart `directory`.
-fn subchart_key(files: &sim_kernel::internal::SortedMap<PathBuf, Vec<u8>>, directory: &[&str]) -> String {
+fn subchart_key(files: &sim_kernel::SortedMap<PathBuf, Vec<u8>>, directory: &[&str]) -> String {
     let chart_file = |directory: &[&str]| {
         let bytes = files.get(&PathBuf::from_iter(directory).join(CHART_FILE))?;
         documents(&String::from_utf8_lossy(bytes))?.into_iter().next()

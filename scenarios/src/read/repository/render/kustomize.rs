@@ -7,7 +7,7 @@ use super::Stage;
 use super::tool::Invocation;
 use crate::read::repository::folder::{file_name, kustomization_file};
 use crate::tables::manifests::value::Value;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::{Path, PathBuf};
 
 /// The fields that name no file, in lowercase. Source: kubernetes-sigs/kustomize, `api/types/kustomization.go`.

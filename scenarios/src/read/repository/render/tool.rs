@@ -2,7 +2,7 @@
 //! limits on time and output.
 
 use super::workspace::Workspace;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

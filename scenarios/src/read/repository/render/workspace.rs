@@ -1,6 +1,6 @@
 //! The private temporary directory in which a tool runs. Values files hold passwords, so it must not outlive the process.
 
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStderr, ChildStdout, Command};
 use std::sync::{Mutex, MutexGuard, PoisonError};

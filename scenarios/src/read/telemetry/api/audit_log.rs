@@ -6,7 +6,7 @@ use super::{AUDIT_LOG, MeasuredRequests, RequestKind, ResourceSize, Scope, Verb,
 use serde::Deserialize;
 use sim_eks::api_op::Level;
 use sim_eks::objects::DefectKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most kinds of request that are told apart. Further ones lose their resource and their sender.

@@ -8,7 +8,7 @@
 use super::{MeasuredRequests, RequestKind, Scope, Verb};
 use crate::resolve::scenario::defects::HARMED_REQUESTS_MIN;
 use sim_eks::objects::DefectKind;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The latency above which a request for one object is slow, in seconds. Source: kubernetes/community,
 /// `sig-scalability/slos/api_call_latency.md`.

@@ -2,7 +2,7 @@
 
 use crate::text::problem::InputError;
 use crate::text::source::describe_io_error;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
 use std::path::Path;

@@ -5,7 +5,7 @@ use super::scrape::{DNS_RESPONSES, Labels, REJECTIONS, REQUESTS, Scrape};
 use super::scrape_pairs::{Pair, by_process, kind_of, mean_requests, sum_rates};
 use super::{SCRAPES, is_dns_label};
 use sim_eks::objects::DefectKind;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The histograms of latency. The second leaves out the time in queues and webhooks.
 const HISTOGRAMS: [&str; 2] =

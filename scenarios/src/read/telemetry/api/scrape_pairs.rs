@@ -8,7 +8,7 @@ use super::scrape::{CLOCK, Labels, REQUESTS, START_TIME, STREAMED_LISTS, Scrape}
 use super::{ApiMeasurements, MeasuredRequests, RequestKind, ResourceSize, SCRAPES, Scope, ServerSize, scrape_harm};
 use crate::resolve::scenario::api_load::EKS_SERVERS_MIN;
 use sim_eks::api_op::Level;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The shortest time between two scrapes that gives rates, in seconds.
 const WINDOW_MIN_S: f64 = 0.5;

@@ -115,5 +115,5 @@ fn import(files: &[&[u8]]) -> Result<Imported, InputErrors> {
 
 fn load(files: &[&str], sets: &[&str]) -> Model {
     let imported = import(&Vec::from_iter(files.iter().map(|text| text.as_bytes()))).unwrap();
-    crate::load_model_at_rest(&imported, &Vec::from_iter(sets.iter().map(|set| (*set).to_owned())), None).unwrap()
+    crate::load_at_rest(&imported, &Vec::from_iter(sets.iter().map(|set| (*set).to_owned())), None).unwrap()
 }

@@ -5,9 +5,10 @@ use super::format::{format_as_millis, format_cores, format_memory, format_rate, 
 use super::inventory::Inventory;
 use crate::read::telemetry::api::{ApiMeasurements, Harm, HarmWindow, MeasuredRequests, RequestKind, Scope, Verb};
 use crate::tables::table_builder::Table;
-use sim_eks::internal::{DiagnosticKind, REPLAYING_PROCESSES};
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::traffic::Demand;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_eks::preflight::REPLAYING_PROCESSES;
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The most kinds of request that keep their resource and sender. The lighter ones are merged.
 const KINDS_MAX: usize = 40;

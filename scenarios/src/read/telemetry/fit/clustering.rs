@@ -6,7 +6,7 @@
 //! number of calls to every callee.
 
 use super::graph::{Call, NodeId, calls_for_mean_count};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The weight of [`Feature::CallsToOperation`] relative to [`Feature::CallsToService`]. How often a service is called
 /// matters more than which of its operations is called.

@@ -6,7 +6,7 @@
 
 use super::graph::NodeId;
 use crate::read::telemetry::traces::{Call, ServiceRequest, Traces};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// Two calls count as concurrent if they overlap in at least this fraction of requests. The value is an assumption;
 /// rarer overlaps may be clock skew.

@@ -6,7 +6,7 @@ use super::request_counts::add_series;
 use super::usage::{UsageByWorkload, sidecar_cpu_cores};
 use crate::read::telemetry::metrics::Series;
 use sim_eks::objects::{Proxy, ProxyPreset};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The minimum number of time intervals that a regression of CPU usage on request rate needs. The value is an
 /// assumption.

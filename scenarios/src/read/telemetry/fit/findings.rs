@@ -6,9 +6,9 @@ use super::inventory::{Inventory, Target, is_flag_set};
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use sim_eks::Parameters;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::show_duration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// A measured error rate causes a warning if it is at least this fraction. The value equals the error budget of the
 /// default availability objective.

@@ -1,7 +1,7 @@
 //! Formats measured quantities in scenario syntax, without spurious precision.
 
 use crate::text::quantity::{show_cpu, show_memory};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 
 /// The maximum number of names in a message.
 const LISTED_NAMES_MAX: usize = 3;

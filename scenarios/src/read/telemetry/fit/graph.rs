@@ -5,7 +5,7 @@ use super::cpu::CpuFit;
 use super::distribution::Distribution;
 use super::inventory::Target;
 use crate::read::telemetry::metrics::RequestMetrics;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// An index into [`Graph::nodes`].
 pub(super) type NodeId = usize;

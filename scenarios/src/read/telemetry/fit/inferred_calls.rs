@@ -10,8 +10,8 @@ use super::inventory::{Inventory, Target, is_flag_set};
 use super::{Findings, network_round_trip_seconds};
 use crate::read::telemetry::metrics::{RequestMetrics, Series};
 use crate::tables::tree::Item;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The assumed service time of a call target without telemetry, in seconds. The value is large enough to include the
 /// default CPU time per request.

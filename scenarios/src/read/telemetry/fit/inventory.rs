@@ -6,7 +6,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Entry, Item, Line, Node};
 use crate::tables::user_input;
 use crate::text::typed_quantity::{parse_typed_cpu, parse_typed_memory};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 pub(super) const DEPLOYMENTS: &str = "deployments";
 pub(super) const DAEMON_SETS: &str = "daemon_sets";

@@ -6,7 +6,7 @@
 
 use super::graph::NodeId;
 use super::request_samples::ServiceRequestSample;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The quantiles that separate the fast, medium and slow requests. The values are assumptions.
 const LATENCY_BAND_BOUNDARY_QUANTILES: [f64; 2] = [0.5, 0.85];

@@ -8,7 +8,7 @@
 use super::Findings;
 use super::inventory::{DEFAULT_NAMESPACE, DEPLOYMENTS, Inventory, Target, WorkloadId};
 use crate::read::telemetry::metrics::NamespacedName;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// Generic suffixes of service names, which are ignored when names are compared.
 const GENERIC_SUFFIXES: [&str; 5] = ["service", "svc", "server", "deployment", "app"];

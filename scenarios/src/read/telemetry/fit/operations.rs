@@ -10,7 +10,7 @@ use super::graph::{Call, Graph, MeasuredLatency, NodeId, Operation};
 use super::inventory::Target;
 use super::latency_bands::BAND_COUNT;
 use super::request_samples::{ServiceRequestSample, TracesWithGraphNodes};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The maximum number of operations (request types) per service. The scenario format limits the total number of `steps`
 /// over all operations of a service. This value stays within that limit even if every operation makes the maximum

@@ -7,7 +7,7 @@ use super::graph::{Graph, Node};
 use super::inventory::Target;
 use crate::read::telemetry::metrics::Source;
 use crate::read::telemetry::traces::Traces;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 /// A service that is called by other services gets external traffic only if that traffic is at least this fraction of
 /// its requests. A smaller fraction is attributed to health checks and measurement noise.

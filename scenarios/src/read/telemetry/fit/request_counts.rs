@@ -5,7 +5,7 @@ use super::graph::{Graph, NodeId};
 use super::inventory::Inventory;
 use super::name_matching::{NameMatcher, TelemetryName};
 use crate::read::telemetry::metrics::{Edge, Latency, Metrics, NamespacedName, RequestMetrics, Series, Source};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 pub(super) fn add_request_counts(
     metrics: &Metrics,

@@ -11,8 +11,8 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line};
 use crate::tables::user_input;
 use sim_eks::Parameters;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The maximum number of `[[traffic]]` tables that are generated from telemetry. A scenario allows 100 in total, so 10
 /// are left for the user.

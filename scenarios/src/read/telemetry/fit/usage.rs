@@ -13,9 +13,9 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::Item;
 use crate::text::quantity::show_memory;
 use sim_eks::Parameters;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The maximum replica count in a scenario.
 const REPLICAS_MAX: f64 = 100_000.0;

@@ -7,7 +7,7 @@ use super::readings::{ContainerUsage, Reading, parse_exact_quantity};
 use super::{NamespacedName, Source};
 use crate::text::problem::{InputError, expected_found_message};
 use crate::text::yaml::truncate_for_message;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::path::Path;
 
 const TOP_NODES_ERROR: &str = "found the output of kubectl top nodes, which does not say what uses the CPU; run: kubectl top pods \

@@ -4,7 +4,7 @@ use super::readings::{self, DeclaredWorkloads, Reading};
 use super::snapshot::PrometheusSnapshot;
 use super::{Metrics, NamespacedName, Source, Usage, requests, usage};
 use crate::text::yaml::Node;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The workload kinds whose pods are named after the workload.
 const WORKLOAD_KINDS: [&str; 7] =

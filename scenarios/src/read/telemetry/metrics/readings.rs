@@ -4,7 +4,7 @@ use super::snapshot::{list_items, non_empty_text_field, required_field};
 use super::{NamespacedName, Series, Source, Usage};
 use crate::text::quantity;
 use crate::text::yaml::Node;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The characters of generated names (`alphanums` in k8s.io/apimachinery/pkg/util/rand).
 const RANDOM_NAME_CHARACTERS: &str = "bcdfghjklmnpqrstvwxz2456789";

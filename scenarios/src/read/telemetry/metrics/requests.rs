@@ -6,7 +6,7 @@
 
 use super::snapshot::{PrometheusSnapshot, Row, RowKey};
 use super::{Edge, Latency, Metrics, NamespacedName, RequestMetrics, Series, Source};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The metrics sources with their names in the snapshot file, in order of preference. Mesh proxies count every request,
 /// while spans may be sampled, an application may count only some of its routes, and ingress-nginx

@@ -6,7 +6,7 @@
 
 use super::{NamespacedName, Series, Window};
 use crate::text::yaml::Node;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The newest supported version of the `prometheus.json` format.
 const VERSION: u64 = 1;

@@ -2,7 +2,7 @@
 
 use super::snapshot::PrometheusSnapshot;
 use super::{ApiLoad, NamespacedName, Series, Source, Usage};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 const CADVISOR: &str = "cadvisor";
 const KUBE_STATE_METRICS: &str = "kube-state-metrics";

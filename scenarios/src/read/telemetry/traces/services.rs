@@ -4,7 +4,7 @@
 use super::names::{Peer, TracedProcess};
 use super::spans::Span;
 use super::{Service, ServiceId, ServiceKind};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The services that spans refer to.
 pub(super) struct ServiceRegistry {

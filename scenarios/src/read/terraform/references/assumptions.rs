@@ -6,7 +6,7 @@ use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::format_name_list;
 use super::search::ReferenceSearch;
 use super::value_selection::is_node_subnet_attribute;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Whether a wrong guess for the attribute `link` could change the result of a simulation. `uncertainty` is the reason
 /// why the guess may be wrong.

@@ -1,7 +1,7 @@
 //! The candidate resources that a Terraform expression may refer to, and the reasons why the candidates may be wrong.
 
 use super::super::resources::InstanceKey;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::rc::Rc;
 
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@
 use super::super::resources::{InstanceKey, Resource};
 use super::attributes::{ReferenceAttribute, TargetKind};
 use serde_json::Value;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// A well-known Terraform module. It is recognized by its resources and variables, because a `module` block can have
 /// any name, and its `source` may point to a mirror.

@@ -3,7 +3,7 @@
 use super::super::resources::{InstanceKey, Resource, ResourceMode};
 use super::known_modules::KnownModule;
 use serde_json::Value;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 use std::rc::Rc;
 
 /// The position of a module instance in [`ModuleTree`]. The root module is 0.

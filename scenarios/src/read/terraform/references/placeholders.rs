@@ -3,7 +3,7 @@
 use super::super::resources::{Resource, ResourceMode};
 use super::attributes::{AttributeLocation, ReferenceAttribute};
 use serde_json::Value;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The resource types that are referenced by name instead of by ID. Terraform generates the name if only `name_prefix`
 /// is set.

@@ -12,7 +12,7 @@ use super::modules::{ModuleId, ModuleTree};
 use super::placeholders::ResourceIds;
 use super::syntax::{self, ReferenceStep};
 use serde_json::Value;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The maximum number of variables and outputs in a chain of references. A chain through three nested wrapper modules
 /// has about ten.

@@ -7,7 +7,7 @@ use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::search::{EvaluationScope, ReferenceSearch, string_values};
 use super::{assumptions, syntax};
 use serde_json::Value;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 const NO_CONFIGURATION_WARNING: &str = "the plan has no configuration for this resource, so the subnets, routes, security \
     groups and launch templates that it refers to are unknown until apply. Use the complete output of terraform show -json PLAN";

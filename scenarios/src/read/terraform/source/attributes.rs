@@ -8,7 +8,7 @@ use crate::read::workloads::names_a_host;
 use crate::tables::terraform_addresses::SourceLines;
 use crate::text::yaml::{self, Node, parse_fragment};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ekssim_terraform::internal::{Data, Instance, MADE_UP, Reason, SECRET, Unknown, Value};
+use ekssim_terraform::{Data, Instance, MADE_UP, Reason, SECRET, Unknown, Value};
 use serde_json::{Map, Value as Json};
 use std::path::Path;
 use std::rc::Rc;

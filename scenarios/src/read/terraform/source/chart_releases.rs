@@ -5,7 +5,7 @@ use super::super::resources::{Resource, text_at};
 use super::Places;
 use super::attributes::plain_json;
 use crate::text::source;
-use ekssim_terraform::internal::{Data, Instance, Value};
+use ekssim_terraform::{Data, Instance, Value};
 use std::path::PathBuf;
 
 #[derive(Clone, Debug, PartialEq)]

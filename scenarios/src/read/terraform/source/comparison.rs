@@ -4,9 +4,9 @@ use super::super::digest;
 use super::super::parser::PlanOrState;
 use super::super::prior_state::Action;
 use super::super::resources::{Resource, split_module_path, without_root};
-use ekssim_terraform::internal::{Change, Omitted, attributes_of};
+use ekssim_terraform::{Change, Omitted, attributes_of};
 use serde_json::Value;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::sync::Arc;
 
 const TEMPLATE_BLOCKS: [[&str; 3]; 2] = [

@@ -8,11 +8,12 @@ use super::super::user_data::UserData;
 use super::Places;
 use super::attributes::{UnknownAttribute, without_markers};
 use crate::text::source;
-use ekssim_terraform::internal::{
+use ekssim_terraform::{
     Evaluation, Gap, NO_MODULE_SOURCE, REGION_VARIABLE, Reason, Sources, Unknown, is_configuration_file,
 };
-use sim_eks::internal::{ListStyle, SettingGroup, short_list};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::SettingGroup;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The modules of terraform-aws-modules that create nothing that is simulated.
 const HARMLESS_MODULES: [&str; 10] = [

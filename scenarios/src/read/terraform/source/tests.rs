@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::read::terraform::{digest, parse_root_module};
-use ekssim_terraform::internal::Reason;
+use ekssim_terraform::Reason;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value as Json, json};
@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 const FAILS: &str = "it fails";
 
 fn recordings() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/terraform").canonicalize().expect("the recordings")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/terraform").canonicalize().expect("the recordings")
 }
 
 /// Evaluates an expression in a root module that also has the blocks of `module`.

@@ -15,7 +15,7 @@ pub struct AddressFinder(AddressResolver);
 
 impl AddressFinder {
     /// Records a Service or a ConfigMap, and ignores any other object.
-    pub fn note(&mut self, object: &Json) {
+    pub(crate) fn note(&mut self, object: &Json) {
         if let Some(kind @ ("Service" | "ConfigMap")) = object["kind"].as_str() {
             self.0.record(kind, FieldCursor::new(1, &json_to_node(object)));
         }
@@ -24,14 +24,13 @@ impl AddressFinder {
     /// Returns the addresses in a pod spec that refer to a recorded Service, or to a store or broker of AWS. Each
     /// address is reduced to a URL such as `tcp://db.shop`. The importer resolves this URL to the same Service or
     /// endpoint as the original value.
-    pub fn addresses(&self, namespace: &str, pod_spec: &Json) -> Vec<String> {
+    pub(crate) fn addresses(&self, namespace: &str, pod_spec: &Json) -> Vec<String> {
         let configuration = PodConfiguration::read(FieldCursor::new(1, &json_to_node(pod_spec)));
         self.0.addresses(namespace, &configuration).iter().filter_map(backend_url).collect()
     }
 
     /// Returns environment variables that replace a pod spec's configuration for software detection. The importer
     /// detects the same software from these variables, but they contain none of the configuration's text.
-    #[doc(hidden)]
     pub fn software_variables(&self, namespace: &str, pod_spec: &Json) -> Vec<(String, String)> {
         let configuration = PodConfiguration::read(FieldCursor::new(1, &json_to_node(pod_spec)));
         let containers = pod_spec["containers"].as_array().into_iter().flatten();
@@ -40,7 +39,7 @@ impl AddressFinder {
     }
 
     /// Whether a ConfigMap has been recorded.
-    pub fn has_config_map(&self, namespace: &str, name: &str) -> bool {
+    pub(crate) fn has_config_map(&self, namespace: &str, name: &str) -> bool {
         self.0.config_maps_of(namespace).contains_key(name)
     }
 }

@@ -6,7 +6,7 @@ use super::super::field_cursor::FieldCursor;
 use super::host_names::{Host, UNKNOWN_VALUE_PLACEHOLDER, find_hosts};
 use crate::tables::tree::Line;
 use crate::text::yaml::Value;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The maximum length in bytes of a value that is searched for hosts. Longer values are typically dashboards or
 /// certificates, not settings.

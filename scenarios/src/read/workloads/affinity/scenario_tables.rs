@@ -11,9 +11,8 @@ use super::{AffinityTerm, ConstraintScope, SelectedPods, SpreadConstraint};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::{DiagnosticKind, HOSTNAME_LABEL, ZONE_LABEL};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// Writes the affinity and topology spread constraints of each workload to its scenario table.
 pub(in crate::read::workloads) fn write(

@@ -8,8 +8,8 @@ use super::{
     Container, Containers, DEFAULT_PROBE_FAILURE_THRESHOLD, DEFAULT_PROBE_PERIOD_S, DEFAULT_PROBE_TIMEOUT_S, Probe,
 };
 use crate::tables::table_builder::Table;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{CompactSort, SortedSet};
 
 /// The resources that a container in a scenario can request, each with the scenario key that holds its limit.
 const RESOURCE_LIMIT_KEYS: [(&str, &str); 2] = [("cpu", "cpu_limit"), ("memory", "memory_limit")];

@@ -8,8 +8,8 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::yaml::{Value, parse_fragment};
 use regex_lite::Regex;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 use std::path::Path;
 
 const CONFIG_MAP_NAME: &str = "cluster-autoscaler-priority-expander";

@@ -11,8 +11,8 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use crate::text::typed_quantity::is_informal_duration;
 use sim_eks::Parameters;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::duration_text::parse_compact_duration;
 
 /// The Cluster Autoscaler flags that map to a simulation parameter, each with the parameter's name. Source:
 /// kubernetes/autoscaler, cluster-autoscaler/FAQ.md.

@@ -11,8 +11,7 @@ use super::super::pod::{Pod, SourceLine};
 use super::super::resources::{ResourceList, Resources, to_scenario_units};
 use super::super::storage::Claim;
 use super::{StatefulSetBuilder, labels_from_pairs};
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::HOSTNAME_LABEL;
+use sim_eks::objects::{DiagnosticKind, HOSTNAME_LABEL};
 
 const RABBITMQ_NO_SPREAD_ANNOTATION: &str = "rabbitmq.com/disable-default-topology-spread-constraints";
 

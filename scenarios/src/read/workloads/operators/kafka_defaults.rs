@@ -6,7 +6,7 @@
 use super::super::pod::Pod;
 use super::super::resources::Resources;
 use super::{CustomResourceKey, StatefulSetBuilder};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 #[derive(Debug, Default)]
 pub(super) struct KafkaDefaults {

@@ -6,7 +6,7 @@ use super::super::pod::{Pod, SourceLine};
 use super::super::registry::WorkloadRegistry;
 use crate::text::yaml::Node;
 use sim_eks::objects::HOSTNAME_LABEL;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The API group and kind of a custom resource, the pod label that has its name, and its `spec` fields with settings.
 const RESOURCES: [((&str, &str), &str, &[&str]); 5] = [

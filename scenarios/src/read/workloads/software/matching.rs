@@ -4,8 +4,7 @@ use super::super::addresses::{AddressResolver, ConfigurationText};
 use super::super::pod::Pod;
 use super::super::registry::{WorkloadKey, WorkloadKind};
 use super::settings::Settings;
-use crate::known::known_software::strip_image_tag;
-use crate::known::known_software::{ROWS, Row};
+use crate::known::known_software::{ROWS, Row, strip_image_tag};
 use std::cell::OnceCell;
 
 /// Programs that come in the image of a server, but are not the server.

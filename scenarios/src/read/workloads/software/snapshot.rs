@@ -4,8 +4,7 @@
 use super::super::addresses::ConfigurationText;
 use super::super::selectors::Labels;
 use super::settings::{CONFIG_MAPS_READ, DEVELOPMENT_MODE, LOCAL_SESSIONS, Settings};
-use crate::known::known_software::strip_image_tag;
-use crate::known::known_software::{Fact, ROWS, Row};
+use crate::known::known_software::{Fact, ROWS, Row, strip_image_tag};
 
 /// Returns environment variables that satisfy the same `known.txt` conditions as `text`, the configuration of a pod
 /// that runs `images`. Each value is a word from `known.txt`, a number or a checksum, and never the user's text.

@@ -7,8 +7,8 @@ use super::super::resources::to_scenario_units;
 use super::super::selectors::{Labels, Selector};
 use super::shared::{Backing, Driver};
 use crate::tables::diagnostics::Diagnostics;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// Words in a provisioner's name that identify volumes on a node's local disk.
 const LOCAL_PROVISIONER_KEYWORDS: [&str; 4] = ["no-provisioner", "local", "lvm", "hostpath"];

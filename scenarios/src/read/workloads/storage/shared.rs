@@ -15,9 +15,9 @@ use crate::tables::account::Fate;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::text::yaml::truncate_for_message;
-use sim_eks::internal::Need;
 use sim_eks::objects::{Defect, DefectKind, Severity};
-use sim_kernel::internal::SortedMap;
+use sim_eks::platform::Need;
+use sim_kernel::SortedMap;
 
 const EBS_DRIVERS: [&str; 3] = ["ebs.csi.aws.com", "ebs.csi.eks.amazonaws.com", "kubernetes.io/aws-ebs"];
 const NFS_DRIVER: &str = "nfs.csi.k8s.io";

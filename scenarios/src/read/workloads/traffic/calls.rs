@@ -28,7 +28,7 @@ use super::{
     BufferedDiagnostics, Diagnostics, Impact, NamespacedName, ServiceBackends, TABLES_PER_LIST_MAX, Table,
     TrafficImporter, Workload, WorkloadKey, qualified_name, reserve_unique_name,
 };
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 
 /// The largest number of HTTP Services that a workload is assumed to call for every request. A workload with more is
 /// assumed to be a router, which sends each request to only one of these Services.

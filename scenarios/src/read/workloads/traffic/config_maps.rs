@@ -2,7 +2,7 @@
 //! identified until all objects have been read.
 
 use super::{FieldCursor, Line, NamespacedName};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The maximum length in bytes of a stored value. Longer values are dropped, because they are typically dashboards,
 /// scripts or certificates. The limit does not apply to Istio's `mesh` key.

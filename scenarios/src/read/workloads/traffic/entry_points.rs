@@ -29,7 +29,7 @@ use controller_detection::TrafficControllerKind;
 pub use istio::trim_istio_config;
 use request_paths::{RequestPaths, UnknownEntry};
 pub(crate) use routes::{RouteSummary, RouteTarget};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 pub(super) use waypoints::waypoint_labels;
 
 const GATEWAY_API_GROUPS: &[&str] = &["gateway.networking.k8s.io"];

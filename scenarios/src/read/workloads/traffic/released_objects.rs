@@ -6,7 +6,7 @@
 use super::super::registry::{WorkloadKey, WorkloadKind};
 use super::super::selectors::Labels;
 use super::{FieldCursor, RouteSummary};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The objects that a release can write, by namespace.
 #[derive(Debug, Default)]

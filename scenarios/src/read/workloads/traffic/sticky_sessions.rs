@@ -3,7 +3,7 @@
 use super::{NamespacedName, RouteSummary};
 use crate::read::references::{nodes_at, text_at};
 use crate::text::yaml::{Node, Value};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The fields that turn stickiness on in Gateway API, Traefik and Istio.
 const FIELDS: [&str; 4] = [

@@ -26,8 +26,9 @@ use super::{
     BufferedDiagnostics, Diagnostics, FieldCursor, Line, NamespacedName, Table, TrafficImporter, is_valid_name,
     reserve_unique_name,
 };
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The maximum number of webhooks in a scenario.
 const WEBHOOKS_MAX: usize = 100;

@@ -8,11 +8,12 @@ use crate::tables::fields::Errors;
 use crate::tables::set_overrides::{self, has_entry_name};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::Model;
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::plan::NodeGroup;
+use sim_eks::preflight::Capacity;
 use sim_eks::spec::Spec;
-use sim_eks::{Capacity, Model};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::sync::Arc;
 
 pub(super) const NODE_GROUPS: &[&str] = &["cluster", "node_groups"];

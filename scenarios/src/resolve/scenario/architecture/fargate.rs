@@ -8,8 +8,9 @@ use crate::tables::fields::unknown_name_message;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, Need, Platform};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::PlannedWorkload;
+use sim_eks::platform::{Need, Platform};
 use sim_eks::spec::Spec;
 use std::sync::Arc;
 

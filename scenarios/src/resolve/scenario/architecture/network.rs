@@ -5,7 +5,7 @@ use crate::resolve::scenario::own_cluster::clients::public_ranges;
 use crate::tables::set_overrides::has_entry_name;
 use crate::tables::tree::{Item, Node};
 use sim_eks::Run;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use std::sync::Arc;
 
 /// The scenario keys that a valid model of the clients' paths to the endpoint needs.

@@ -12,11 +12,12 @@ use crate::resolve::scenario::node_pools::declared_name;
 use crate::resolve::scenario::stand_in;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Node};
-use sim_eks::internal::Platform;
+use sim_eks::Model;
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
+use sim_eks::platform::Platform;
+use sim_eks::preflight::Capacity;
 use sim_eks::quantity::counted;
-use sim_eks::{Capacity, Model};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 use std::sync::Arc;
 
 const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";

@@ -2,7 +2,7 @@
 
 use super::draft::{Draft, list, set_texts, texts};
 use sim_eks::Model;
-use sim_eks::internal::{Need, Platform, Support};
+use sim_eks::platform::{Need, Platform, Support};
 use sim_eks::spec::Spec;
 
 /// Lists needs, each with those who have it, as in `GPUs (ml/trainer)`.

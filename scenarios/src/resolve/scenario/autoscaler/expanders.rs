@@ -5,8 +5,8 @@
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use regex_lite::Regex;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::ExpanderKind;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, ExpanderKind};
 use sim_eks::plan::{AutoscalerKind, Cluster, Expander, NodeGroup};
 
 /// The simulated expanders, by name.

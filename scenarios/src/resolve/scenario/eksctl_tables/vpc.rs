@@ -1,6 +1,6 @@
 //! Merges the `network` table of an eksctl file with that of a dump, the scenario and `--set`.
 
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 
 use super::Translation;
 use crate::resolve::scenario::Overrides;

@@ -5,9 +5,9 @@ use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use ipnet::{IpNet, Ipv4Net};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Cluster, NatGateway, NatMode, Network, NodeGroup, Route, RouteTarget, Subnet, Zone, ZoneId};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::net::{IpAddr, Ipv4Addr};
 
 /// The value of `nat_gateway` for a subnet without a default route.

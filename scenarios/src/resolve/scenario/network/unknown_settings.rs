@@ -1,8 +1,9 @@
 //! Assumptions and warnings for the parts of a real cluster's network that no input file describes.
 
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
-use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic, is_unknown_address};
-use sim_eks::plan::{Cluster, NatMode};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Cluster, NatMode, is_unknown_address};
+use sim_eks::spec::NoteTopic;
 
 const ACCESS_NOTE_FIELD: &str = "network.access";
 

@@ -10,7 +10,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
 use sim_eks::plan::Amount;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// Adds the rollouts, disruption budgets and quotas to the model. Also adds the faults that `Plan` cannot represent,
 /// such as a database failover, to `model.objects`.

@@ -1,6 +1,7 @@
 //! Merges identical notes about many workloads into one note that lists the workloads.
 
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 
 /// Maximum number of workloads that a note lists by name.
 const LISTED_WORKLOADS_MAX: usize = 3;

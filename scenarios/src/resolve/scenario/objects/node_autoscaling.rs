@@ -12,11 +12,12 @@ use crate::resolve::scenario::wall_clock::WallClock;
 use crate::resolve::scenario::{autoscaler, scheduling};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{INSTANCE_MEMORY_LABEL, NodePoolSettings, TopologySpread, canonical_label};
+use sim_eks::objects::{
+    Diagnostic, DiagnosticKind, INSTANCE_MEMORY_LABEL, NodePoolSettings, TopologySpread, canonical_label,
+};
 use sim_eks::plan::{NodeGroup, NodeRequirement, Operator};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::collections::BTreeMap;
 
 /// Maximum number of custom label combinations in one NodePool. The NodePool's offerings are duplicated for each

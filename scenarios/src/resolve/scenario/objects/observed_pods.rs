@@ -5,11 +5,10 @@ use super::WorkloadTable;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::Pod;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, Pod};
 use sim_eks::plan::{PlannedWorkload, WorkloadKind};
 use sim_eks::quantity::counted;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// Adds the pods from `observed_pods` to the model. The nodes from `observed_nodes` must already be in the model.
 pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {

@@ -10,10 +10,9 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::typed_quantity::{parse_percent, parse_typed_cpu, parse_typed_memory};
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{
-    HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget, ScalingBehavior, ScalingPolicy,
-    ScalingRules, SelectPolicy,
+    DiagnosticKind, HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget, ScalingBehavior,
+    ScalingPolicy, ScalingRules, SelectPolicy,
 };
 use sim_kernel::SimDuration;
 

@@ -11,10 +11,11 @@ use crate::text::problem::quoted;
 use crate::text::quantity::parse_milli_units;
 use crate::text::typed_quantity::kubernetes_memory;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{AffinityTerm, PodSelector, PodTemplate, Scheduling, TimedToleration, TopologySpread};
+use sim_eks::objects::{
+    AffinityTerm, DiagnosticKind, PodSelector, PodTemplate, Scheduling, TimedToleration, TopologySpread,
+};
 use sim_eks::plan::{NodeRequirement, TaintEffect, Toleration};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::collections::BTreeMap;
 
 /// Adds the pod template of each workload to the model.

@@ -7,11 +7,9 @@ use super::grouped_notes::GroupedNotes;
 use crate::resolve::scenario::traffic::values::{HOUR, SECOND};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{Container, Probe};
+use sim_eks::objects::{Container, DiagnosticKind, Probe};
 use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimDuration};
 
 const SLOW_STARTUP_WARNING: &str = "a probe kills new pods before they have started (CrashLoopBackOff)";
 const UNKNOWN_STARTUP_TIME_NOTE: &str = "no input file has the container's startup time, so it is assumed to be shorter than its startup or liveness probe allows";

@@ -5,10 +5,12 @@ use super::WorkloadTable;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::{Availability, CopyPlacement, FailoverTrigger, MoreReplicas, Replication, Software};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{
+    Availability, CopyPlacement, Diagnostic, DiagnosticKind, FailoverTrigger, MoreReplicas, Replication, Software,
+};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The number of stores that a warning names for one reason.
 const NAMED_STORES_MAX: usize = 8;
@@ -163,7 +165,7 @@ fn set_one_replica_per_node(table: &WorkloadTable<'_>, model: &mut Model) {
         let listed = model.objects.nodes.iter().filter(|node| node.group == group.name).count() as u32;
         if group.pool.is_some() { listed } else { group.desired }
     };
-    let nodes: u32 = sim_eks::fitting_groups(model)[index].iter().map(nodes_of).sum();
+    let nodes: u32 = sim_eks::preflight::fitting_groups(model)[index].iter().map(nodes_of).sum();
     let zones = model.cluster.zones.iter().filter(|zone| zone.in_cluster).count() as u32;
     model.deployments[index].replicas = if nodes > 0 { nodes } else { zones };
 }

@@ -5,9 +5,9 @@ use crate::resolve::scenario::cluster::cluster_zone_names;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
-use sim_eks::objects::VolumeClaim;
-use sim_kernel::internal::SortedSet;
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, VolumeClaim};
+use sim_kernel::SortedSet;
 
 /// Adds the PersistentVolumeClaims to the model, and records which workloads mount them.
 pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {

@@ -8,7 +8,8 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
 use ipnet::{IpNet, Ipv4Net};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     Client, ClientLocation, Cluster, ConnectedNetwork, Connection, ExternalClient, Network, Peer, Rule,
 };

@@ -6,7 +6,7 @@ use crate::resolve::scenario::traffic::target_workload::{deployment_receiving_tr
 use crate::resolve::scenario::{Overrides, ScenarioSource};
 use crate::tables::set_overrides::has_entry_name;
 use crate::tables::tree::{Entry, Item, Node};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 
 /// The keys that describe the example cluster, apart from `cluster` itself.
 const EXAMPLE_CLUSTER_KEYS: [&str; 3] = ["network", "autoscaler", "node_pools"];

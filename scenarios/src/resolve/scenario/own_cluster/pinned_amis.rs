@@ -4,7 +4,7 @@
 use super::examples::AdaptedScenario;
 use crate::tables::tree::{Item, Node};
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 
 /// The maximum number of NodePools that the message about pinned AMIs lists.
 const LISTED_MAX: usize = 3;

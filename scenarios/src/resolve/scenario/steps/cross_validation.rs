@@ -5,7 +5,7 @@ use super::LocatedStep;
 use crate::resolve::scenario::network;
 use crate::tables::fields::Errors;
 use crate::text::problem::quoted;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Change, Cluster, Step, ZoneId};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;

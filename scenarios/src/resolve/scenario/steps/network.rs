@@ -5,7 +5,7 @@ use super::targets::{parse_percent_as_fraction, resolve_target_zone};
 use crate::resolve::scenario::network;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::Value as _;
 use sim_eks::plan::{AwsService, Change, Cluster, NatGateway};
 use sim_kernel::{Distribution, SimDuration};

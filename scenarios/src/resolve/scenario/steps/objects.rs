@@ -8,8 +8,7 @@ use crate::resolve::scenario::step_times;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{Fault, FaultKind, NodeGroupDeletion, PodKill};
-use sim_kernel::SimTime;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimTime};
 
 /// Adds the faults of dependencies, subnets and etcd, the grace periods of `pod.kill` faults, and the deletions of node groups to the model.
 /// [`super::resolve`] must already have succeeded.

@@ -5,8 +5,7 @@ use super::targets::resolve_target_zone;
 use crate::resolve::scenario::traffic::values::reject;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{DisruptionScope, SubnetDisruption, SubnetSelection};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, DisruptionScope, SubnetDisruption, SubnetSelection};
 use sim_eks::plan::{Cluster, Subnet, ZoneId};
 
 const SUBNET_KINDS: [&str; 3] = ["private", "public", "all"];

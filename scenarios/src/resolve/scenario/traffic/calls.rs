@@ -14,7 +14,7 @@ use crate::text::problem::quoted;
 use sim_eks::Model;
 use sim_eks::objects::{Alternative, CallSettings, ClientBalancing};
 use sim_eks::plan::traffic::{Algorithm, Call, Reuse};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// Maximum number of workloads in one call chain.
 const DEPTH_MAX: usize = 64;

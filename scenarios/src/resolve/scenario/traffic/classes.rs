@@ -12,13 +12,10 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::WarmUp;
-use sim_eks::objects::{ClassCost, TerminationStep};
+use sim_eks::objects::{ClassCost, Diagnostic, DiagnosticKind, TerminationStep, WarmUp};
 use sim_eks::plan::traffic::{OnSigterm, Server};
 use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SimDuration, SortedMap, SortedSet};
 use std::collections::BTreeMap;
 
 /// Returns the name and the request class of each `[[traffic]]` entry. The class defaults to the name.

@@ -11,8 +11,7 @@ use super::values::{
 use crate::resolve::peak::hold_percentile;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
-use sim_eks::objects::{DailyLoad, Levels};
+use sim_eks::objects::{DailyLoad, Diagnostic, DiagnosticKind, Levels, SettingGroup};
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::{SimDuration, SimTime};
 use std::path::Path;

@@ -10,12 +10,11 @@ use crate::resolve::scenario::dependencies::find_zone;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{InstanceZone, LoadBalancerSettings};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, InstanceZone, LoadBalancerSettings};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
 use sim_eks::plan::{Cluster, ZoneId};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The real load balancer of a `[[load_balancers]]` table.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,7 +5,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::format::NORMAL_OPERATION;
 use crate::text::problem::{expected_found_message, quoted};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::spec::Spec;
 
 const LATENCY: &str = "a duration such as \"250ms\"";

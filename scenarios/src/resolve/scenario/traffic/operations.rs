@@ -15,10 +15,9 @@ use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{Operation, OperationStep};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, Operation, OperationStep};
 use sim_eks::plan::traffic::Call;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The simulator's limits for one workload or dependency: the number of operations, and the total number of calls that
 /// those operations make.

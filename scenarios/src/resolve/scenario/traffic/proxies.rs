@@ -40,7 +40,7 @@ pub(super) use paths::PathResolver;
 use policy::PolicyOverrides;
 use sim_eks::Model;
 use sim_eks::objects::{Proxy, ProxyPreset};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 const SIDECAR_PRESET: &str = "istio-sidecar";
 

@@ -17,11 +17,10 @@ use crate::text::source::table::{
 use crate::text::typed_quantity::Rate;
 use columns::Columns;
 use series::{Point, Series};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::Demand;
 use sim_eks::quantity::{counted, show_duration};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimDuration, SortedMap};
 use std::path::Path;
 use units::Unit;
 

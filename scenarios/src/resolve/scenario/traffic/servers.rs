@@ -10,13 +10,12 @@ use crate::resolve::scenario::deployment_index::DeploymentIndex;
 use crate::resolve::scenario::objects::pod_autoscalers::has_hpa_on_resource;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::quantity::show_cpu;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::objects::MetricResource;
 use sim_eks::plan::traffic::{Credentials, OnSigterm, Probe, Server};
 use sim_eks::quantity::show_duration;
 use sim_eks::{Model, Plan};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SimDuration, SortedSet};
 
 /// Reads how a Deployment serves requests. The Deployment's calls to other services are left empty.
 pub(super) fn read(

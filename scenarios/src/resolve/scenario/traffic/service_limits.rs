@@ -6,11 +6,10 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, expected_found_message, quoted, truncated_input};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, DowntimeLimit, ServiceLimit, ServiceLimits};
 use sim_eks::quantity::parse_duration;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 const KEY: &str = "service_limits";
 

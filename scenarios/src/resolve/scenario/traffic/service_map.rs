@@ -7,15 +7,13 @@ use super::{calls, load_balancer_zones, load_balancers, service_limits, tables};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, truncated_input};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::measures::requests::RequestMetric::{TimeDown, TimeLost};
 use sim_eks::measures::requests::Requester;
-use sim_eks::objects::{ServiceCall, ServiceEntryPoint, TargetGroup};
-use sim_eks::plan::traffic::TargetType;
-use sim_eks::plan::traffic::{LoadBalancer, Reuse};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, ServiceCall, ServiceEntryPoint, SettingGroup, TargetGroup};
+use sim_eks::plan::traffic::{LoadBalancer, Reuse, TargetType};
 use sim_eks::record::{is_about_service_time_lost, service_downtime_metric, service_measures_of, service_metric};
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::{CompactSort, SortedSet};
 
 /// The lists from which the service map is built.
 const LISTS: [&str; 5] = ["services", "routes", "load_balancers", "unknown_entries", "calls"];

@@ -6,7 +6,7 @@ use super::note_assumption;
 use super::values::{parse_peak_rate, parse_rate};
 use crate::tables::set_overrides::{KeyOverride, has_entry_name};
 use crate::tables::tree::{Item, Node};
-use sim_eks::internal::Diagnostic;
+use sim_eks::objects::Diagnostic;
 use std::borrow::Cow;
 
 /// Replaces each daily curve in the `user`'s tables by its peak rate, if `scenario` gives that source a spike or ramp.

@@ -11,13 +11,12 @@ use super::{add_servers, load_balancers, tables};
 use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{CallGraph, Diagnostic, DiagnosticKind, RequestPaths, SettingGroup};
-use sim_eks::objects::SyntheticTraffic;
+use sim_eks::model::{CallGraph, RequestPaths};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, SettingGroup, SyntheticTraffic};
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Source};
 use sim_eks::record::{PUBLIC_TIME_LOST, SERVICE_TIME_LOST, service_in_time_lost_metric};
 use sim_eks::spec::{GraphService, ServiceGraph, Spec, StepSpec};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::{SimDuration, SortedSet};
 
 const KEY: &str = "synthetic_requests";
 /// The most calls that one request may cause. With more, the requests make fewer kinds of call, so that they stay light.

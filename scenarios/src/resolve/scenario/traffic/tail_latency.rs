@@ -4,9 +4,10 @@
 //! tail. A p95 or p99 objective that depends on either gets a warning.
 
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::Source;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The warning names a server only if the server accounts for at least this fraction of a request's processing time.
 const MIN_TIME_FRACTION: f64 = 0.1;

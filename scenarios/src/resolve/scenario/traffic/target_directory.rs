@@ -13,7 +13,7 @@ use sim_eks::Model;
 use sim_eks::objects::{PodSelector, Service};
 use sim_eks::plan::PlannedWorkload;
 use sim_eks::plan::traffic::TrafficDistribution;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// A lookup table for the entries of a scenario list: name, then namespace, then the entry's index.
 #[derive(Default)]

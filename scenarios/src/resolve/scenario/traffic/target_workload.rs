@@ -10,7 +10,7 @@ use crate::resolve::scenario::workload;
 use crate::tables::fields::Fields;
 use crate::tables::set_overrides::{KeyOverride, has_entry_name};
 use crate::tables::tree::{Item, Node};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::PlannedWorkload;
 use sim_eks::quantity::Resources;
 use std::cmp::Reverse;

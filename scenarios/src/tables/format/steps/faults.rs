@@ -4,10 +4,10 @@ use super::{
     ADDED_DELAY, EFFECT_DURATION, OPTIONAL_NODE_GROUP, OPTIONAL_ZONE, START_TIME, TARGET_COUNT, TARGET_PERCENTAGE,
     WORKLOAD, ZONE, chaos, dependencies,
 };
+use crate::known::former_names::DURATION;
 use crate::tables::format::IfAbsent::{Default, Derived, Required};
 use crate::tables::format::ValueType::*;
-use crate::tables::format::aliases::{DURATION, key_with_alias};
-use crate::tables::format::{Key, TableSchema, key};
+use crate::tables::format::{Key, TableSchema, key, key_with_alias};
 
 const ETCD_MEMBER: Key = key(
     "member",

@@ -2,7 +2,7 @@
 
 use super::{FileNote, Row, Table, is_digits};
 use crate::text::problem::{InputError, quoted, truncated_input};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use std::borrow::Cow;
 
 /// Characters that can be thousands separators, but never decimal separators.

@@ -4,7 +4,7 @@
 use super::date::{DateTime, NANOS_PER_DAY, NANOS_PER_SECOND, parse_time_of_day};
 use super::{Decimal, FileNote, NumberFormat, Row, Table};
 use crate::text::problem::{InputError, quoted};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 use std::ops::RangeInclusive;
 

@@ -4,7 +4,7 @@ use super::{NoDiff, shown_lines};
 use crate::tables::manifests::value::Value;
 use crate::write::patch::unified_diff::{self, DiffLine, Hunks, Visibility};
 use crate::write::patch::yaml_rewrite::{self, is_equivalent, parse_values};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The number of other places that are tried for new keys, if the usual one gives an ambiguous hunk.
 const POSITIONS_MAX: usize = 8;

@@ -5,13 +5,11 @@ use crate::read::workloads::REVISION_LABELS;
 use crate::tables::manifests::value::{Value, map};
 use crate::tables::tree::Item;
 use crate::write::patch::editor::{EditRequest, EditResult, ManifestEditor, PatchError, scalar_text};
-use sim_eks::objects::LOST_NODE_TAINTS;
-use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
+use sim_eks::objects::{HOSTNAME_LABEL, LOST_NODE_TAINTS, ZONE_LABEL};
 
 /// The keys of a scenario's `deployments` entry that this module can turn into patches.
-pub(super) const PATCHABLE_KEYS: [&str; 16] = [
+pub(super) const PATCHABLE_KEYS: [&str; 15] = [
     "toleration_seconds",
-    "evicted_after",
     "timed_tolerations",
     "tolerations",
     "node_selector",
@@ -43,7 +41,7 @@ impl ManifestEditor<'_> {
         let (setting, selector) = (target.setting, self.exclusive_selector_of(workload));
         let spec = self.objects[workload].get_or_insert_path(&POD_SPEC_PATH);
         match *target.key_path {
-            ["toleration_seconds" | "evicted_after"] => {
+            ["toleration_seconds"] => {
                 set_lost_node_toleration_seconds(spec, setting.parse_integer().or_else(|_| setting.parse_seconds())?);
             }
             ["timed_tolerations", index, "duration"] => {

@@ -75,9 +75,9 @@ struct RunningJob {
 
 impl Cores {
     /// The maximum number of cores of an API server.
-    pub const MOST: u64 = 128;
+    pub(crate) const MOST: u64 = 128;
 
-    /// Creates `count` idle cores, at most [`Cores::MOST`], with a time slice of `slice`.
+    /// Creates `count` idle cores, at most `Cores::MOST`, with a time slice of `slice`.
     pub fn new(count: u64, slice: SimDuration) -> Self {
         let count = count.clamp(1, Self::MOST);
         Cores {
@@ -100,17 +100,17 @@ impl Cores {
     }
 
     /// Returns the number of cores.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.cores.len()
     }
 
     /// Returns the number of running and queued jobs.
-    pub fn job_count(&self) -> u64 {
+    pub(crate) fn job_count(&self) -> u64 {
         self.run_queue.len() as u64 + self.busy_core_count()
     }
 
     /// Returns the total CPU time requested so far, over all cores.
-    pub fn busy_time(&self) -> SimDuration {
+    pub(crate) fn busy_time(&self) -> SimDuration {
         self.busy_time
     }
 
@@ -120,14 +120,14 @@ impl Cores {
 
     /// Adds `cpu`, the CPU time of sending a change to watchers, to [`Cores::busy_time`] without occupying a core. The
     /// caller later submits the work of several changes together, as one [`CpuJob::FanOut`].
-    pub fn charge_fan_out_cpu(&mut self, cpu: SimDuration) {
+    pub(crate) fn charge_fan_out_cpu(&mut self, cpu: SimDuration) {
         self.busy_time += cpu;
     }
 
     /// Adds the cost of waking threads for a new request to [`Cores::busy_time`]. The cost is `cpu` multiplied by the
     /// fraction of cores that are idle. It delays no job.
     #[inline]
-    pub fn charge_wakeup_cpu(&mut self, cpu: SimDuration) {
+    pub(crate) fn charge_wakeup_cpu(&mut self, cpu: SimDuration) {
         self.busy_time += if self.idle_mask == Self::all_idle_mask(self.cores.len() as u64) {
             cpu
         } else {
@@ -150,7 +150,7 @@ impl Cores {
     }
 
     /// Submits a job that needs `cpu` time. The caller must then schedule the timers from [`Cores::pop_timer`].
-    pub fn submit(&mut self, now: SimTime, job: CpuJob, cpu: SimDuration) {
+    pub(crate) fn submit(&mut self, now: SimTime, job: CpuJob, cpu: SimDuration) {
         self.jobs_arrived += 1;
         // `charge_fan_out_cpu` has already counted the CPU time of a fan-out job.
         if job != CpuJob::FanOut {
@@ -168,7 +168,7 @@ impl Cores {
     }
 
     /// Handles the expiry of a timer from [`Cores::pop_timer`]. Returns the job that has finished, if any.
-    pub fn on_timer(&mut self, now: SimTime, core: u8, generation: u32) -> Option<CpuJob> {
+    pub(crate) fn on_timer(&mut self, now: SimTime, core: u8, generation: u32) -> Option<CpuJob> {
         let index = core as usize;
         if self.cores[index].timer_generation != generation {
             return None;
@@ -194,12 +194,12 @@ impl Cores {
     }
 
     /// Removes and returns a core timer that the caller still has to schedule.
-    pub fn pop_timer(&mut self) -> Option<CoreTimer> {
+    pub(crate) fn pop_timer(&mut self) -> Option<CoreTimer> {
         self.timers_to_schedule.pop()
     }
 
     /// Drops and returns all jobs, as when the API server dies.
-    pub fn drop_all(&mut self) -> Vec<CpuJob> {
+    pub(crate) fn drop_all(&mut self) -> Vec<CpuJob> {
         self.jobs_dropped += self.job_count();
         self.timers_to_schedule.clear();
         self.queued_slice_time = SimDuration::ZERO;
@@ -214,7 +214,7 @@ impl Cores {
 
     /// Returns the job counts for a conservation check: each submitted job must be finished, dropped, queued or
     /// running. `station` is the name under which the counts are reported.
-    pub fn balance(&self, station: String) -> Balance {
+    pub(crate) fn balance(&self, station: String) -> Balance {
         let (arrived, left, lost) = (self.jobs_arrived, self.jobs_finished, self.jobs_dropped);
         Balance { station, arrived, left, refused: 0, lost, inside: self.job_count() }
     }
@@ -232,7 +232,7 @@ impl Cores {
     }
 
     /// Returns how long a new short job would wait for a core: until every queued job has run for one slice.
-    pub fn wait(&self) -> SimDuration {
+    pub(crate) fn wait(&self) -> SimDuration {
         self.queued_slice_time / self.cores.len() as u64
     }
 

@@ -21,7 +21,7 @@ use crate::parameters::{FlowControlParameters, Parameters};
 use crate::record::Balance;
 use priority_level::{LevelConfig, PriorityLevel};
 use seat_demand::{PeriodDemand, SeatAllocationInput, allocate_seats};
-pub use shuffle_sharding::{Hand, deal};
+pub use shuffle_sharding::deal;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 pub use work_estimator::{ListSize, Width};
@@ -98,12 +98,12 @@ impl FlowControl {
 
     /// Shortens the first period between seat redistributions to `fraction_left` (0 to 1) of its normal length. This
     /// keeps the API servers from all redistributing their seats at the same time.
-    pub fn stagger_borrowing_period(&mut self, fraction_left: f64) {
+    pub(crate) fn stagger_borrowing_period(&mut self, fraction_left: f64) {
         self.period_ends_at = SimTime::ZERO + self.borrowing_period.scaled(fraction_left);
     }
 
     /// Sets the total number of seats.
-    pub fn resize(&mut self, total: u64) {
+    pub(crate) fn resize(&mut self, total: u64) {
         self.total_seats = total;
         self.last_allocation_inputs = None;
         let shares: u64 = self.levels.iter().map(|level| level.config.nominal_concurrency_shares).sum();
@@ -124,17 +124,18 @@ impl FlowControl {
     }
 
     /// Returns the number of a level's seats that are in use.
-    pub fn seats_used(&self, level: Level) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn seats_used(&self, level: Level) -> u64 {
         self.levels[level.index()].seats_used()
     }
 
     /// Returns a level's cumulative demand in seat-seconds, of both queued and executing requests.
-    pub fn demand_seat_seconds(&self, level: Level) -> f64 {
+    pub(crate) fn demand_seat_seconds(&self, level: Level) -> f64 {
         self.levels[level.index()].demand.total_seat_seconds()
     }
 
     /// Returns the maximum number of seats that one request can take in a level.
-    pub fn max_seats_per_request(&self, level: Level) -> u64 {
+    pub(crate) fn max_seats_per_request(&self, level: Level) -> u64 {
         self.levels[level.index()].max_seats_per_request()
     }
 
@@ -188,7 +189,7 @@ impl FlowControl {
     ///
     /// A write may keep some seats, called final seats, while its watchers are notified. In that case, the result is
     /// how long these seats stay occupied. Call [`FlowControl::release_final_seats`] after that time.
-    pub fn finish_request(&mut self, now: SimTime, seat: Seat) -> Option<SimDuration> {
+    pub(crate) fn finish_request(&mut self, now: SimTime, seat: Seat) -> Option<SimDuration> {
         self.apply_due_redistributions(now);
         let level = seat.level.index();
         self.levels[level].finish(now, seat);
@@ -197,14 +198,20 @@ impl FlowControl {
     }
 
     /// Releases the seats that a finished write kept while its watchers were being notified.
-    pub fn release_final_seats(&mut self, now: SimTime, level: Level, seats: u64) {
+    pub(crate) fn release_final_seats(&mut self, now: SimTime, level: Level, seats: u64) {
         self.apply_due_redistributions(now);
         self.levels[level.index()].release_final_seats(now, seats);
         self.dispatch(now, level.index());
     }
 
     /// Removes a request from its queue. Returns false if it is not queued.
-    pub fn cancel_queued_request(&mut self, now: SimTime, level: Level, queue: u16, request: RequestRef) -> bool {
+    pub(crate) fn cancel_queued_request(
+        &mut self,
+        now: SimTime,
+        level: Level,
+        queue: u16,
+        request: RequestRef,
+    ) -> bool {
         self.apply_due_redistributions(now);
         let was_queued = self.levels[level.index()].cancel(now, queue, request);
         if was_queued {
@@ -220,13 +227,13 @@ impl FlowControl {
 
     /// Removes and returns the next request that has left its queue and acquired seats. The caller must then execute
     /// it.
-    pub fn pop_dispatched(&mut self) -> Option<(RequestRef, Seat)> {
+    pub(crate) fn pop_dispatched(&mut self) -> Option<(RequestRef, Seat)> {
         self.dispatched_requests.pop_front()
     }
 
     /// Returns the time at which the caller must call [`FlowControl::on_borrowing_period_end`]. Returns `None` if no
     /// request is queued, or if an earlier call has already asked for this timer.
-    pub fn arm_borrowing_timer(&mut self) -> Option<SimTime> {
+    pub(crate) fn arm_borrowing_timer(&mut self) -> Option<SimTime> {
         let is_needed = !self.is_period_timer_set && self.levels.iter().any(|level| level.waiting_requests() > 0);
         self.is_period_timer_set |= is_needed;
         is_needed.then_some(self.period_ends_at)
@@ -234,13 +241,13 @@ impl FlowControl {
 
     /// Redistributes the seats among the priority levels. Call it at the time that
     /// [`FlowControl::arm_borrowing_timer`] returned.
-    pub fn on_borrowing_period_end(&mut self, now: SimTime) {
+    pub(crate) fn on_borrowing_period_end(&mut self, now: SimTime) {
         self.is_period_timer_set = false;
         self.apply_due_redistributions(now);
     }
 
     /// Drops all executing and queued requests, as when the API server dies. Returns the queued ones.
-    pub fn drop_all(&mut self, now: SimTime) -> Vec<RequestRef> {
+    pub(crate) fn drop_all(&mut self, now: SimTime) -> Vec<RequestRef> {
         let mut queued = Vec::new();
         for level in &mut self.levels {
             level.drop_all(now, &mut queued);
@@ -251,13 +258,13 @@ impl FlowControl {
     }
 
     /// Returns the number of executing and queued requests, over all levels.
-    pub fn request_count(&self) -> u64 {
+    pub(crate) fn request_count(&self) -> u64 {
         self.levels.iter().map(PriorityLevel::in_flight_request_count).sum()
     }
 
     /// Returns the request counts of all levels for a conservation check: each request that arrived must be finished,
     /// rejected, dropped or in flight. `station` is the name under which the counts are reported.
-    pub fn balance(&self, station: String) -> Balance {
+    pub(crate) fn balance(&self, station: String) -> Balance {
         let sum = |count: fn(&PriorityLevel) -> u64| self.levels.iter().map(count).sum();
         Balance {
             station,

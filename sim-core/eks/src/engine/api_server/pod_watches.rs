@@ -14,8 +14,7 @@
 use super::watch_cache::WatchCache;
 use crate::api_op::Resource::Pods;
 use crate::objects::watch_buffers::{CHANNEL_EVENTS_MIN, DISPATCH_BUDGET, STREAM_WINDOW_BYTES};
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedMap};
 use std::collections::VecDeque;
 
 /// Why a watch lags.

@@ -272,11 +272,6 @@ impl Requests {
         self.table.len()
     }
 
-    /// Returns the number of requests in flight.
-    pub fn in_flight(&self) -> usize {
-        self.table.len() - self.free_slots.len()
-    }
-
     /// Returns a random number generator that is seeded by the request and by `stream`, which names the purpose of the
     /// numbers.
     #[inline]

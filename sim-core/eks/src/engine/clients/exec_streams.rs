@@ -17,8 +17,6 @@ use sim_study::Metric;
 /// A `kubectl exec` stream.
 #[derive(Clone, Copy, Debug)]
 pub struct Stream {
-    /// The index of the external client.
-    pub client: u32,
     /// The location of the client.
     pub origin: Origin,
     /// The endpoint address that the stream goes through.
@@ -52,14 +50,12 @@ impl Streams {
     /// that index.
     pub fn open(
         &mut self,
-        client: u32,
         origin: Origin,
         address: Address,
         server: (ApiServerId, u32),
         node: (NodeId, u32),
     ) -> (u32, u32) {
-        let stream =
-            Stream { client, origin, through: address, server, node, silent: None, is_open: true, generation: 0 };
+        let stream = Stream { origin, through: address, server, node, silent: None, is_open: true, generation: 0 };
         if let Some(slot) = self.table.iter().position(|stream| !stream.is_open) {
             let generation = self.table[slot].generation + 1;
             self.table[slot] = Stream { generation, ..stream };
@@ -124,12 +120,12 @@ mod tests {
         let mut streams = Streams::default();
         let mut open = || {
             let address = Address::balancer(ZoneId(0));
-            streams.open(0, origin, address, (ApiServerId(0), 0), (NodeId(0), 0))
+            streams.open(origin, address, (ApiServerId(0), 0), (NodeId(0), 0))
         };
         let (first, second) = (open(), open());
         assert_ne!(first.0, second.0);
         streams.close(first.0, SimTime::ZERO, true);
-        let third = streams.open(0, origin, Address::balancer(ZoneId(0)), (ApiServerId(0), 0), (NodeId(0), 0));
+        let third = streams.open(origin, Address::balancer(ZoneId(0)), (ApiServerId(0), 0), (NodeId(0), 0));
         assert_eq!(third.0, first.0);
         assert!(streams.at(first.0, first.1).is_none() && streams.at(third.0, third.1).is_some());
         assert_eq!(streams.broken, 1);

@@ -88,9 +88,6 @@ pub struct Node {
     /// The timeline event that allows the stopped instance to restart, such as the end of a zone outage. This event is
     /// recorded as the cause of the reboot.
     pub returns_by: Cause,
-    /// Unused, and always `None`. Several faults can stop the same instance, so the engine tracks these faults outside
-    /// the node. The field remains for compatibility.
-    pub stopped_by: Option<u32>,
     /// Whether the node was launched to replace a node that was lost.
     pub replaces: bool,
     /// The launch time of the instance, or `None` if it predates the run.
@@ -132,7 +129,6 @@ impl Node {
             zone,
             story: cause,
             returns_by: None,
-            stopped_by: None,
             replaces,
             launched: None,
             is_taken_back: false,
@@ -229,6 +225,7 @@ impl Node {
 
     /// Returns a counter that increases whenever the NoExecute taint is added or removed. A pod's toleration timer is
     /// ignored if the counter has changed since the timer was set.
+    #[cfg(test)]
     pub fn taint_generation(&self) -> u32 {
         self.taint_generation
     }
@@ -417,12 +414,6 @@ impl Node {
             self.taint_generation += 1;
         }
         is_change
-    }
-
-    /// Invalidates the toleration timers of the node's pods. This is needed when the controller manager gets a new
-    /// leader.
-    pub fn restart_tolerations(&mut self) {
-        self.taint_generation += 1;
     }
 
     /// Removes the not-ready and unreachable taints. The NoSchedule taint stays while the Ready condition is Unknown.

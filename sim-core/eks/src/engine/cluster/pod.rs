@@ -87,9 +87,9 @@ pub struct ZoneSet(u32);
 
 impl ZoneSet {
     /// The empty set.
-    pub const NONE: ZoneSet = ZoneSet(0);
+    pub(crate) const NONE: ZoneSet = ZoneSet(0);
     /// The set of all zones.
-    pub const ALL: ZoneSet = ZoneSet(u32::MAX);
+    pub(crate) const ALL: ZoneSet = ZoneSet(u32::MAX);
 
     /// No AWS region has more zones than the set has bits.
     #[inline]
@@ -99,23 +99,23 @@ impl ZoneSet {
 
     /// Returns the set with a zone added.
     #[must_use]
-    pub fn with(self, zone: ZoneId) -> Self {
+    pub(crate) fn with(self, zone: ZoneId) -> Self {
         ZoneSet(self.0 | Self::bit(zone))
     }
 
     /// Returns whether the set contains a zone.
-    pub fn contains(self, zone: ZoneId) -> bool {
+    pub(crate) fn contains(self, zone: ZoneId) -> bool {
         self.0 & Self::bit(zone) != 0
     }
 
     /// Returns whether the set is empty.
-    pub fn is_empty(self) -> bool {
+    pub(crate) fn is_empty(self) -> bool {
         self.0 == 0
     }
 
     /// Returns the zones of this set that are not in `other`.
     #[must_use]
-    pub fn without(self, other: ZoneSet) -> Self {
+    pub(crate) fn without(self, other: ZoneSet) -> Self {
         ZoneSet(self.0 & !other.0)
     }
 }
@@ -143,7 +143,7 @@ pub struct PodEndpointStatus {
 
 impl PodEndpointStatus {
     /// Returns whether the kube-proxies of a zone send traffic to the pod.
-    pub fn is_listed_in(&self, zone: ZoneId) -> bool {
+    pub(crate) fn is_listed_in(&self, zone: ZoneId) -> bool {
         self.listed != self.outdated.contains(zone)
     }
 }
@@ -233,7 +233,7 @@ pub struct Pod {
 
 impl Pod {
     /// Creates the `number`th pod of a workload, without a node.
-    pub fn new(workload: WorkloadId, number: u32, cause: Cause) -> Self {
+    pub(crate) fn new(workload: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod {
             deployment: workload,
             sequence_number: number,
@@ -273,12 +273,12 @@ impl Pod {
     }
 
     /// Creates a bare pod from a row of a trace.
-    pub fn bare(workload: WorkloadId, row: u32, now: SimTime, cause: Cause) -> Self {
+    pub(crate) fn bare(workload: WorkloadId, row: u32, now: SimTime, cause: Cause) -> Self {
         Pod { owner: Owner::Nobody(row), created: now, ..Pod::new(workload, row, cause) }
     }
 
     /// Creates a DaemonSet's pod for a node. `number` is the pod's sequence number within the DaemonSet.
-    pub fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
+    pub(crate) fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
         Pod { owner: Owner::DaemonSet(node), ..Pod::new(set, number, cause) }
     }
 
@@ -288,13 +288,13 @@ impl Pod {
     }
 
     /// Creates the `number`th pod of a Job.
-    pub fn of_job(job: WorkloadId, number: u32, cause: Cause) -> Self {
+    pub(crate) fn of_job(job: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod { owner: Owner::Job, ..Pod::new(job, number, cause) }
     }
 
     /// Returns this pod as running and Ready on `node`. This is used to build the initial state of a run. The pod is
     /// not added to the endpoints of a Service.
-    pub fn running_on(self, node: NodeId) -> Self {
+    pub(crate) fn running_on(self, node: NodeId) -> Self {
         Pod {
             node: Some(node),
             object: PodObjectState::Bound,
@@ -315,17 +315,17 @@ impl Pod {
     }
 
     /// Returns this pod with its creation time set to `now`.
-    pub fn created_at(self, now: SimTime) -> Self {
+    pub(crate) fn created_at(self, now: SimTime) -> Self {
         Pod { created: now, ..self }
     }
 
     /// Returns this pod with the Fargate profile that selects it.
-    pub fn on_fargate(self, profile: Option<usize>) -> Self {
+    pub(crate) fn on_fargate(self, profile: Option<usize>) -> Self {
         Pod { fargate_profile: profile.map(|index| index as u16), ..self }
     }
 
     /// Returns the row of the pod trace that the pod was created from, or `None` if the pod has a controller.
-    pub fn row(&self) -> Option<u32> {
+    pub(crate) fn row(&self) -> Option<u32> {
         match self.owner {
             Owner::Nobody(row) => Some(row),
             _ => None,
@@ -333,60 +333,60 @@ impl Pod {
     }
 
     /// Returns the pod's owner.
-    pub fn owner(&self) -> Owner {
+    pub(crate) fn owner(&self) -> Owner {
         self.owner
     }
 
     /// Returns whether the pod is modeled as a Service endpoint. It then belongs to a ReplicaSet, a StatefulSet or a
     /// DaemonSet that is behind a Service.
-    pub fn is_service_endpoint(&self) -> bool {
+    pub(crate) fn is_service_endpoint(&self) -> bool {
         self.owner == Owner::Set || self.is_serving_daemon
     }
 
     /// Returns whether the pod belongs to a DaemonSet.
-    pub fn is_daemon(&self) -> bool {
+    pub(crate) fn is_daemon(&self) -> bool {
         matches!(self.owner, Owner::DaemonSet(_))
     }
 
     /// Creates a pod that is running on a node and is an endpoint of its Service.
-    pub fn running(workload: WorkloadId, number: u32, node: NodeId) -> Self {
+    pub(crate) fn running(workload: WorkloadId, number: u32, node: NodeId) -> Self {
         Pod { is_in_proxy_rules: true, ..Pod::new(workload, number, None).running_on(node) }
     }
 
     /// Returns the placeholder that replaces a removed pod in the pod table.
-    pub fn over() -> Self {
+    pub(crate) fn over() -> Self {
         Pod { object: PodObjectState::Gone, ..Pod::new(NO_WORKLOAD, 0, None) }
     }
 
     /// Returns whether any kube-proxy sends traffic to the pod.
-    pub fn is_listed(&self) -> bool {
+    pub(crate) fn is_listed(&self) -> bool {
         self.is_in_proxy_rules || !self.zones_with_stale_rules.is_empty()
     }
 
     /// Returns the state of the API object.
-    pub fn object(&self) -> PodObjectState {
+    pub(crate) fn object(&self) -> PodObjectState {
         self.object
     }
 
     /// Returns the actual state of the containers.
-    pub fn containers(&self) -> Containers {
+    pub(crate) fn containers(&self) -> Containers {
         self.containers
     }
 
     /// Returns a counter that increases whenever the containers start, stop, crash or are lost. Events that carry an
     /// earlier value are stale.
-    pub fn generation(&self) -> u32 {
+    pub(crate) fn generation(&self) -> u32 {
         self.generation
     }
 
     /// Returns the Ready condition in the API.
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         self.is_ready
     }
 
     /// Returns whether the pod's phase is Pending: it has no node, or its containers have not been reported as started.
     /// Terminating pods do not count.
-    pub fn is_pending(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         self.is_active() && !self.is_start_reported
     }
 
@@ -397,19 +397,19 @@ impl Pod {
     }
 
     /// Returns whether the pod is neither finished nor deleted (`IsPodActive`).
-    pub fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         matches!(self.object, PodObjectState::Pending | PodObjectState::Bound)
     }
 
     /// Returns whether the kubelet has nothing to do for the pod. This is the case if the pod is running and Ready, or
     /// is waiting for an IP address.
-    pub fn is_at_rest(&self) -> bool {
+    pub(crate) fn is_at_rest(&self) -> bool {
         let is_running = self.containers == Containers::Running && self.is_ready;
         self.object == PodObjectState::Bound && (is_running || self.lacks_address)
     }
 
     /// Returns the pod's status as a Service endpoint and as a client of other Services.
-    pub fn endpoint_status(&self) -> PodEndpointStatus {
+    pub(crate) fn endpoint_status(&self) -> PodEndpointStatus {
         let is_responding =
             matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.is_in_proxy_rules && is_responding && !self.is_cut_off;
@@ -427,23 +427,23 @@ impl Pod {
     /// Returns the number that seeds the pod's random numbers. The number combines the workload id with the pod's
     /// sequence number within the workload. Unlike the pod id, it does not change when other workloads create more or
     /// fewer pods.
-    pub fn entity(&self) -> u64 {
+    pub(crate) fn entity(&self) -> u64 {
         u64::from(self.deployment.0) << 32 | u64::from(self.sequence_number)
     }
 
     /// Returns the pod's number within its workload, in order of creation.
-    pub fn number(&self) -> u32 {
+    pub(crate) fn number(&self) -> u32 {
         self.sequence_number
     }
 
     /// Increments and returns the number of random draws made for this pod. Callers use it to seed the next draw.
-    pub fn next_draw(&mut self) -> u64 {
+    pub(crate) fn next_draw(&mut self) -> u64 {
         self.random_draw_count += 1;
         u64::from(self.random_draw_count)
     }
 
     /// Applies a state transition.
-    pub fn apply_change(&mut self, change: PodChange) {
+    pub(crate) fn apply_change(&mut self, change: PodChange) {
         match change {
             PodChange::Bound(node) => self.bind(node),
             PodChange::Started => self.mark_containers_started(),
@@ -457,62 +457,62 @@ impl Pod {
     }
 
     /// Binds the pod to a node.
-    pub fn bind(&mut self, node: NodeId) {
+    pub(crate) fn bind(&mut self, node: NodeId) {
         self.node = Some(node);
         self.object = PodObjectState::Bound;
     }
 
     /// Marks the containers as starting.
-    pub fn mark_containers_starting(&mut self) {
+    pub(crate) fn mark_containers_starting(&mut self) {
         self.containers = Containers::Starting;
         self.generation += 1;
     }
 
     /// Marks the containers as started, but not yet ready.
-    pub fn mark_containers_started(&mut self) {
+    pub(crate) fn mark_containers_started(&mut self) {
         self.containers = Containers::Started;
     }
 
     /// Returns whether the kubelet has reported that the containers have started.
-    pub fn is_start_reported(&self) -> bool {
+    pub(crate) fn is_start_reported(&self) -> bool {
         self.is_start_reported
     }
 
     /// Records the kubelet's report that the containers have started. Returns whether this is the first such report.
-    pub fn record_start_report(&mut self) -> bool {
+    pub(crate) fn record_start_report(&mut self) -> bool {
         !std::mem::replace(&mut self.is_start_reported, true)
     }
 
     /// Marks the pod as succeeded or failed.
-    pub fn mark_finished(&mut self) {
+    pub(crate) fn mark_finished(&mut self) {
         self.object = PodObjectState::Finished;
     }
 
     /// Marks the containers as running and serving.
-    pub fn mark_containers_running(&mut self) {
+    pub(crate) fn mark_containers_running(&mut self) {
         self.containers = Containers::Running;
     }
 
     /// Starts the shutdown of the containers. Crashed containers are not restarted.
-    pub fn stop_containers(&mut self) {
+    pub(crate) fn stop_containers(&mut self) {
         let is_running = self.containers != Containers::Restarting;
         self.containers = if is_running { Containers::Stopping } else { Containers::Stopped };
         self.generation += 1;
     }
 
     /// Marks the containers as crashed.
-    pub fn mark_containers_crashed(&mut self) {
+    pub(crate) fn mark_containers_crashed(&mut self) {
         self.containers = Containers::Restarting;
         self.generation += 1;
     }
 
     /// Marks the containers as stopped.
-    pub fn mark_containers_stopped(&mut self) {
+    pub(crate) fn mark_containers_stopped(&mut self) {
         self.containers = Containers::Stopped;
     }
 
     /// Marks the containers as lost because their node has failed.
-    pub fn mark_containers_lost(&mut self) {
+    pub(crate) fn mark_containers_lost(&mut self) {
         self.containers = Containers::Absent;
         self.generation += 1;
         self.reports = false;
@@ -521,25 +521,25 @@ impl Pod {
 
     /// Returns the pod's new Ready condition, given the readiness that was reported for the pod. Returns `None` if the
     /// condition does not change. Only a pod that is bound and not terminating can be Ready.
-    pub fn new_readiness(&self, is_reported_ready: bool) -> Option<bool> {
+    pub(crate) fn new_readiness(&self, is_reported_ready: bool) -> Option<bool> {
         let ready = is_reported_ready && self.object == PodObjectState::Bound;
         (ready != self.is_ready).then_some(ready)
     }
 
     /// Marks the pod as terminating.
-    pub fn mark_terminating(&mut self) {
+    pub(crate) fn mark_terminating(&mut self) {
         self.object = PodObjectState::Terminating;
         self.is_being_deleted = false;
     }
 
     /// Marks the pod's object as removed.
-    pub fn mark_removed(&mut self) {
+    pub(crate) fn mark_removed(&mut self) {
         self.object = PodObjectState::Gone;
     }
 
     /// Updates the kube-proxy rules: a Ready pod is added, and an unready pod is removed. The kube-proxies in
     /// `stale_zones` keep their old rules.
-    pub fn sync_proxy_rules(&mut self, stale_zones: ZoneSet) {
+    pub(crate) fn sync_proxy_rules(&mut self, stale_zones: ZoneSet) {
         let was_listed_in = if self.is_in_proxy_rules {
             ZoneSet::ALL.without(self.zones_with_stale_rules)
         } else {

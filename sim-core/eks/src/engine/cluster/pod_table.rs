@@ -49,17 +49,12 @@ impl Default for Pods {
 
 impl Pods {
     /// Returns the number of pods ever created, which is also the id of the next pod.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.slot_by_pod.len()
     }
 
-    /// Returns whether no pod was ever created.
-    pub fn is_empty(&self) -> bool {
-        self.slot_by_pod.is_empty()
-    }
-
     /// Adds a pod with the next id.
-    pub fn push(&mut self, pod: Pod) {
+    pub(crate) fn push(&mut self, pod: Pod) {
         let workload = pod.deployment.index();
         if self.pod_count_by_workload.len() <= workload {
             self.pod_count_by_workload.resize(workload + 1, 0);
@@ -77,22 +72,22 @@ impl Pods {
     }
 
     /// Decrements the number of pod objects of a workload.
-    pub fn decrement_object_count(&mut self, workload: WorkloadId) {
+    pub(crate) fn decrement_object_count(&mut self, workload: WorkloadId) {
         self.pod_count_by_workload[workload.index()] -= 1;
     }
 
     /// Returns the number of pod objects of a workload.
-    pub fn objects_of(&self, workload: WorkloadId) -> u64 {
+    pub(crate) fn objects_of(&self, workload: WorkloadId) -> u64 {
         self.pod_count_by_workload.get(workload.index()).copied().unwrap_or(0).into()
     }
 
     /// Iterates over all pods ever created, in order of id.
-    pub fn iter(&self) -> impl Iterator<Item = &Pod> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Pod> {
         (0..self.len()).map(|index| &self[index])
     }
 
     /// Iterates mutably over all stored pods, in no particular order. Unused entries appear as placeholder pods.
-    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pod> {
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pod> {
         for edits in &mut self.edit_counts {
             *edits = edits.wrapping_add(1);
         }
@@ -100,7 +95,7 @@ impl Pods {
     }
 
     /// Frees a pod's storage if the pod is removed from the API and no kube-proxy sends traffic to it.
-    pub fn free_if_removed(&mut self, pod: PodId) {
+    pub(crate) fn free_if_removed(&mut self, pod: PodId) {
         let (slot, state) = (self.slot_by_pod[pod.index()], &self[pod.index()]);
         if slot != NO_SLOT && state.object() == PodObjectState::Gone && !state.is_listed() {
             self[pod.index()] = Pod::over();
@@ -116,7 +111,8 @@ impl Pods {
     }
 
     /// Returns the peak number of pods in the table.
-    pub fn peak(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn peak(&self) -> usize {
         self.peak_slot_count
     }
 }

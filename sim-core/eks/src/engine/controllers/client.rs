@@ -175,6 +175,7 @@ impl<T> ControllerClient<T> {
     }
 
     /// Returns whether no request is queued.
+    #[cfg(test)]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

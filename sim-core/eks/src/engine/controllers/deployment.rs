@@ -20,10 +20,6 @@ pub struct Deployment {
     pub listed: u32,
     /// The number of pods that kube-proxies send traffic to and that respond.
     pub serving: u32,
-    /// Always `false`, and kept only for compatibility. The taint eviction controller reads the tolerations directly.
-    pub tolerates_unreachable: bool,
-    /// Always `false`, and kept only for compatibility. The taint eviction controller reads the tolerations directly.
-    pub tolerates_not_ready: bool,
     /// The timeline event of the latest pod loss, scaling or update. The controllers' requests name it as their cause.
     pub story: Cause,
     desired_replicas: u32,
@@ -66,6 +62,7 @@ pub struct Strategy {
 impl Strategy {
     /// Converts `max_surge` and `max_unavailable` from fractions of `replicas` to numbers of pods. `max_surge` is
     /// rounded up, and `max_unavailable` is rounded down. If both results are 0, `max_unavailable` becomes 1.
+    #[cfg(test)]
     pub fn of(replicas: u32, max_surge: f64, max_unavailable: f64) -> Self {
         let pods = |fraction: f64| f64::from(replicas) * fraction;
         Strategy::allowing_progress(pods(max_surge).ceil() as u32, pods(max_unavailable).floor() as u32)
@@ -83,15 +80,6 @@ impl Strategy {
         let max_unavailable = rollout.max_unavailable.map(|amount| amount.to_pod_count(replicas, f64::floor));
         Strategy::allowing_progress(max_surge.unwrap_or(0), max_unavailable.unwrap_or(0))
     }
-
-    /// Overrides `max_surge` and `max_unavailable` with the arguments that are `Some`. If both results are 0,
-    /// `max_unavailable` becomes 1.
-    pub fn with(self, max_surge: Option<u32>, max_unavailable: Option<u32>) -> Self {
-        Strategy::allowing_progress(
-            max_surge.unwrap_or(self.max_surge),
-            max_unavailable.unwrap_or(self.max_unavailable),
-        )
-    }
 }
 
 impl Deployment {
@@ -100,8 +88,6 @@ impl Deployment {
         Deployment {
             listed: 0,
             serving: 0,
-            tolerates_unreachable: false,
-            tolerates_not_ready: false,
             story: None,
             desired_replicas: replicas,
             replicas_at_last_sync: replicas,

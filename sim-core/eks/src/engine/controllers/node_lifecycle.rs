@@ -368,6 +368,7 @@ impl NodeLifecycle {
     }
 
     /// Returns a zone's disruption state, as the last monitor pass computed it.
+    #[cfg(test)]
     pub fn zone_state(&self, zone: ZoneId) -> ZoneState {
         self.zones[zone.index()].state
     }

@@ -50,9 +50,8 @@ mod normalizer;
 mod replica_calculator;
 
 use crate::ids::WorkloadId;
-use crate::objects::{HorizontalPodAutoscaler, Metric, MetricResource, ScalingBehavior};
+use crate::objects::{HorizontalPodAutoscaler, Metric, MetricResource};
 use crate::parameters::Parameters;
-use crate::plan::HpaSettings;
 pub(crate) use metrics_server::MetricsServer;
 use normalizer::ScalingHistory;
 pub(crate) use replica_calculator::MetricSummary;
@@ -211,72 +210,13 @@ impl Autoscaler {
         }
         largest.filter(|largest| all_available || *largest >= current)
     }
-
-    /// Forgets all past recommendations and scale events, as a newly elected controller manager does.
-    pub fn reset_for_new_leader(&mut self) {
-        self.history = ScalingHistory::default();
-        self.pending_scale = None;
-    }
-
-    /// Runs one sync of an HPA that scales on CPU utilization and has the default `behavior`. Returns the new replica
-    /// count, and assumes that the workload is scaled to that count immediately.
-    pub fn sync_on_cpu_utilization(&mut self, now: SimTime, sample: Sample, rule: Rule) -> u32 {
-        let bounds = HpaSettings { min: rule.min, max: rule.max, target: rule.target };
-        self.spec = Arc::new(HorizontalPodAutoscaler { behavior: Some(ScalingBehavior::default()), ..bounds.into() });
-        self.resource_requests = vec![Some(sample.requested_milli_cpu).filter(|request| *request > 0)];
-        let unready = sample.replicas.saturating_sub(sample.ready);
-        let cpu = MetricSummary {
-            sampled_pods: sample.ready,
-            total_usage: sample.used_milli_cpu,
-            unready_pods: unready,
-            pods_without_metrics: 0,
-        };
-        let defaults = HpaDefaults {
-            tolerance: rule.tolerance,
-            scale_down_stabilization_window: rule.stabilization,
-            policy_period: rule.period,
-        };
-        let replicas =
-            self.sync(now, sample.replicas, PodMetricSamples { cpu, ..PodMetricSamples::default() }, defaults);
-        self.finish_sync(now, replicas, defaults);
-        replicas
-    }
-}
-
-/// The replicas and CPU usage of a workload, as input to [`Autoscaler::sync_on_cpu_utilization`].
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Sample {
-    /// The desired replicas.
-    pub replicas: u32,
-    /// The number of Ready pods.
-    pub ready: u32,
-    /// The total CPU usage of all pods at the last measurement, in millicores.
-    pub used_milli_cpu: u64,
-    /// The CPU request of one pod, in millicores.
-    pub requested_milli_cpu: u64,
-}
-
-/// The autoscaler settings for [`Autoscaler::sync_on_cpu_utilization`].
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Rule {
-    /// Minimum replicas.
-    pub min: u32,
-    /// Maximum replicas.
-    pub max: u32,
-    /// The target CPU utilization, as a fraction of the CPU request.
-    pub target: f64,
-    /// The largest relative deviation from the target that causes no scaling, such as 0.1 for 10 %.
-    pub tolerance: f64,
-    /// The scale-down stabilization window.
-    pub stabilization: SimDuration,
-    /// The period of the default scale-up and scale-down policies.
-    pub period: SimDuration,
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::objects::{ScalingPolicy, ScalingRules, SelectPolicy};
+    use crate::objects::{ScalingBehavior, ScalingPolicy, ScalingRules, SelectPolicy};
+    use crate::plan::HpaSettings;
 
     const fn seconds(count: u64) -> SimDuration {
         SimDuration::from_secs(count)
@@ -369,19 +309,5 @@ mod tests {
         assert_eq!(simulate_replica_changes(mixed.clone(), 10, 200), []);
         assert_eq!(simulate_replica_changes(mixed.clone(), 2, 200), [(0, 4)]);
         assert_eq!(simulate_replica_changes(mixed, 120, 200), [(0, 100)], "the bounds hold without metrics");
-    }
-
-    #[test]
-    fn new_leader_restarts_the_stabilization_window() {
-        let (stabilization, period) = (seconds(300), seconds(15));
-        let rule = Rule { min: 2, max: 100, target: 0.5, tolerance: 0.1, stabilization, period };
-        let sample = Sample { replicas: 10, ready: 10, used_milli_cpu: 200, requested_milli_cpu: 100 };
-        let (mut autoscaler, at) = (Autoscaler::default(), |second| SimTime::ZERO + seconds(second));
-        assert_eq!(
-            [100, 385, 400].map(|second| autoscaler.sync_on_cpu_utilization(at(second), sample, rule)),
-            [10, 10, 4]
-        );
-        autoscaler.reset_for_new_leader();
-        assert_eq!(autoscaler.sync_on_cpu_utilization(at(415), sample, rule), 10);
     }
 }

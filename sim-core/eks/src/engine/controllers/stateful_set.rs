@@ -119,11 +119,6 @@ impl StatefulSet {
         self.desired_replicas = desired;
     }
 
-    /// Returns the revision of the newest pod template (`status.updateRevision`).
-    pub fn revision(&self) -> u32 {
-        self.revision
-    }
-
     /// Returns the revision of a new pod with this ordinal (`newVersionedStatefulSetPod`).
     pub(super) fn revision_for_ordinal(&self, ordinal: u32) -> u32 {
         if ordinal < self.partition { 0 } else { self.revision }

@@ -41,7 +41,7 @@ impl Ec2Api {
     }
 
     /// Returns the number of throttled calls.
-    pub fn throttled(&self) -> u64 {
+    pub(crate) fn throttled(&self) -> u64 {
         self.throttled
     }
 }

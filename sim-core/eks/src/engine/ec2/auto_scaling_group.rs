@@ -175,12 +175,6 @@ impl NodeGroup {
         self.max = max.unwrap_or(self.max);
     }
 
-    /// Returns the zone that the instance with index `number` gets when instances are spread over the zones
-    /// round-robin.
-    pub fn zone_of(&self, number: u32) -> ZoneId {
-        self.zones[number as usize % self.zones.len()].zone
-    }
-
     /// Returns the minimum size.
     pub fn min(&self) -> u32 {
         self.min

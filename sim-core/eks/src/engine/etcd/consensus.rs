@@ -92,13 +92,13 @@ impl RaftCluster {
     }
 
     /// Returns the running leader. If several members claim to lead, returns the one with the highest term.
-    pub fn leader(&self) -> Option<MemberId> {
+    pub(crate) fn leader(&self) -> Option<MemberId> {
         self.raft.leader()
     }
 
     /// Returns the time at which the cluster lost its leader or quorum, and the cause. Returns `None` while a leader
     /// has a quorum.
-    pub fn vacant_since(&self) -> Option<(SimTime, Cause)> {
+    pub(crate) fn vacant_since(&self) -> Option<(SimTime, Cause)> {
         self.leaderless_since
     }
 
@@ -108,38 +108,38 @@ impl RaftCluster {
     }
 
     /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
-    pub fn leads_since(&self, member: MemberId) -> SimTime {
+    pub(crate) fn leads_since(&self, member: MemberId) -> SimTime {
         self.raft.leader_since(member)
     }
 
     /// Returns the IDs of all members.
-    pub fn ids(&self) -> impl Iterator<Item = MemberId> + use<> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = MemberId> + use<> {
         self.raft.member_ids()
     }
 
     /// Returns whether a member is running.
-    pub fn is_up(&self, member: MemberId) -> bool {
+    pub(crate) fn is_up(&self, member: MemberId) -> bool {
         self.raft.is_up(member)
     }
 
     /// Returns whether a member accepts client requests. It does so if it is running and is not a learner.
-    pub fn serves(&self, member: MemberId) -> bool {
+    pub(crate) fn serves(&self, member: MemberId) -> bool {
         self.raft.is_up(member) && self.raft.is_voter(member)
     }
 
     /// Returns whether a member is a voter. A new member is a learner until it has caught up.
-    pub fn is_voter(&self, member: MemberId) -> bool {
+    pub(crate) fn is_voter(&self, member: MemberId) -> bool {
         self.raft.is_voter(member)
     }
 
     /// Returns the number of voters and the quorum size.
-    pub fn voters(&self) -> (usize, usize) {
+    pub(crate) fn voters(&self) -> (usize, usize) {
         (self.raft.voter_count(), self.raft.quorum())
     }
 
     /// Proposes a membership change and returns its expected commit time. Returns `None` if no leader has a quorum or
     /// another change is pending.
-    pub fn propose_change<G: RaftEnvironment>(
+    pub(crate) fn propose_change<G: RaftEnvironment>(
         &mut self,
         now: SimTime,
         change: MemberChange,
@@ -150,22 +150,22 @@ impl RaftCluster {
     }
 
     /// Returns the pending membership change and the status of its Raft log entry.
-    pub fn poll_pending_change(&mut self, now: SimTime) -> Option<(MemberChange, EntryStatus)> {
+    pub(crate) fn poll_pending_change(&mut self, now: SimTime) -> Option<(MemberChange, EntryStatus)> {
         self.raft.poll_pending_change(now)
     }
 
     /// Applies the pending membership change if its log entry is committed. Discards the change if the entry is lost.
-    pub fn settle_change<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>) {
+    pub(crate) fn settle_change<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>) {
         self.raft.resolve_pending_change(context);
     }
 
     /// Returns whether a learner has at least `fraction` (0 to 1) of the leader's log.
-    pub fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
+    pub(crate) fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
         self.raft.has_caught_up(now, learner, fraction)
     }
 
     /// Returns the time and cause of a member's failure, if it is down.
-    pub fn down_since(&self, member: MemberId) -> Option<(SimTime, Cause)> {
+    pub(crate) fn down_since(&self, member: MemberId) -> Option<(SimTime, Cause)> {
         self.down_since_by_member[member.index()]
     }
 
@@ -176,47 +176,47 @@ impl RaftCluster {
 
     /// Returns a counter that increases each time a member crashes. Comparing two values shows whether the member has
     /// crashed in between.
-    pub fn generation(&self, member: MemberId) -> u32 {
+    pub(crate) fn generation(&self, member: MemberId) -> u32 {
         self.raft.generation(member)
     }
 
     /// Returns a member's current term.
-    pub fn term(&self, member: MemberId) -> Term {
+    pub(crate) fn term(&self, member: MemberId) -> Term {
         self.raft.term(member)
     }
 
     /// Returns a member's role: down, leader, follower of a known leader, or without a leader. The role determines how
     /// the member handles a new request.
-    pub fn role(&self, member: MemberId) -> MemberRole {
+    pub(crate) fn role(&self, member: MemberId) -> MemberRole {
         self.raft.role_of(member)
     }
 
     /// Returns whether two members are connected.
-    pub fn is_linked(&self, a: MemberId, b: MemberId) -> bool {
+    pub(crate) fn is_linked(&self, a: MemberId, b: MemberId) -> bool {
         self.raft.are_connected(a, b)
     }
 
     /// Returns the time at which a network partition disconnected two members.
-    pub fn cut_since(&self, a: MemberId, b: MemberId) -> SimTime {
+    pub(crate) fn cut_since(&self, a: MemberId, b: MemberId) -> SimTime {
         self.raft.partitioned_since(a, b)
     }
 
     /// Returns the earliest time at or after `at` at which a member can send a message. A member cannot send while its
     /// Raft loop blocks on an fsync.
-    pub fn earliest_send_time(&self, member: MemberId, at: SimTime) -> SimTime {
+    pub(crate) fn earliest_send_time(&self, member: MemberId, at: SimTime) -> SimTime {
         self.raft.next_send_time(member, at)
     }
 
     /// Queues a write that a follower has forwarded to the leader across a network partition. Returns `true` if no
     /// other write is queued between these two members.
-    pub fn stall_forwarded_write(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
+    pub(crate) fn stall_forwarded_write(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
         let is_first = !self.stalled_forwarded_writes.iter().any(|write| write.is_between(from, to));
         self.stalled_forwarded_writes.push(StalledWrite { follower: from, leader: to, request });
         is_first
     }
 
     /// Removes and returns the writes that [`RaftCluster::stall_forwarded_write`] has queued between two members.
-    pub fn take_stalled_writes(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
+    pub(crate) fn take_stalled_writes(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
         let queued = self.stalled_forwarded_writes.extract_if(.., |write| write.is_between(a, b));
         queued.map(|write| write.request).collect()
     }
@@ -224,7 +224,7 @@ impl RaftCluster {
     /// Returns the number of failures and other state changes that may have altered the outcome of requests in
     /// progress. A request's completion time is computed in advance, and stays valid as long as this number is
     /// unchanged.
-    pub fn invalidation_count(&self) -> u32 {
+    pub(crate) fn invalidation_count(&self) -> u32 {
         self.raft.invalidation_count()
     }
 
@@ -261,18 +261,18 @@ impl RaftCluster {
 
     /// Returns the time at which a member has received the log entry `index` and knows that the entry is committed.
     /// `delay` is the one-way network delay from the leader to the member.
-    pub fn commit_known_at(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
+    pub(crate) fn commit_known_at(
+        &self,
+        member: MemberId,
+        now: SimTime,
+        index: Index,
+        delay: SimDuration,
+    ) -> Option<SimTime> {
         self.raft.commit_known_at(member, now, index, delay)
     }
 
-    /// Returns the index of the last log entry that a member has applied. A serializable read on that member sees the
-    /// data up to this entry, which is stale if the member is partitioned.
-    pub fn applied<G: RaftEnvironment>(&self, now: SimTime, member: MemberId, environment: &G) -> Index {
-        self.raft.applied_index(now, member, environment)
-    }
-
     /// Returns the status of a log entry.
-    pub fn poll_entry_status(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
+    pub(crate) fn poll_entry_status(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
         self.raft.poll_entry_status(now, term, index)
     }
 
@@ -293,14 +293,14 @@ impl RaftCluster {
 
     /// Returns the log index that a member must have applied before it can serve a linearizable read (Raft's read
     /// index). The read reaches the leader at `requested_at`.
-    pub fn read_index(&self, leader: MemberId, requested_at: SimTime) -> Index {
+    pub(crate) fn read_index(&self, leader: MemberId, requested_at: SimTime) -> Index {
         self.raft.read_index(leader, requested_at)
     }
 
     /// Checks, after the fact, that no failure disturbed a linearizable read whose times were computed in advance.
     /// Returns `true` if the leader had a quorum between `from` and `confirmed`, and the member that serves the read
     /// was in contact with the leader until `notified`.
-    pub fn was_confirmed(
+    pub(crate) fn was_confirmed(
         &self,
         (leader, member): (MemberId, MemberId),
         from: SimTime,
@@ -310,39 +310,39 @@ impl RaftCluster {
     }
 
     /// Queues a request at a member until that member knows a leader.
-    pub fn wait_for_leader(&mut self, member: MemberId, request: RequestRef) {
+    pub(crate) fn wait_for_leader(&mut self, member: MemberId, request: RequestRef) {
         self.requests_awaiting_leader[member.index()].push(request);
     }
 
     /// Removes and returns the requests that wait for a leader at a member.
-    pub fn take_requests_awaiting_leader(&mut self, member: MemberId) -> Vec<RequestRef> {
+    pub(crate) fn take_requests_awaiting_leader(&mut self, member: MemberId) -> Vec<RequestRef> {
         std::mem::take(&mut self.requests_awaiting_leader[member.index()])
     }
 
     /// Queues a write whose outcome is unknown. The write waits until the member that received it learns whether its
     /// log entry was committed or lost.
-    pub fn add_pending_write(&mut self, request: RequestRef) {
+    pub(crate) fn add_pending_write(&mut self, request: RequestRef) {
         self.pending_writes.push(request);
     }
 
     /// Removes and returns the writes that [`RaftCluster::add_pending_write`] has queued.
-    pub fn take_pending_writes(&mut self) -> Vec<RequestRef> {
+    pub(crate) fn take_pending_writes(&mut self) -> Vec<RequestRef> {
         std::mem::take(&mut self.pending_writes)
     }
 
     /// Returns the version of the Raft state. The version increases with every change that may have elected a leader,
     /// or committed or lost a log entry.
-    pub fn state_version(&self) -> u32 {
+    pub(crate) fn state_version(&self) -> u32 {
         self.raft.state_version()
     }
 
     /// Schedules the leader's first heartbeats at the start of a run.
-    pub fn schedule_first_heartbeats<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>) {
+    pub(crate) fn schedule_first_heartbeats<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>) {
         self.raft.schedule_first_heartbeats(context);
     }
 
     /// Handles a Raft message or timer.
-    pub fn step<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, step: EtcdStep) {
+    pub(crate) fn step<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, step: EtcdStep) {
         match step {
             EtcdStep::Message(message) => self.raft.deliver(context, message),
             EtcdStep::PatienceEnds(member, generation) => self.raft.on_election_timeout(context, member, generation),
@@ -358,21 +358,26 @@ impl RaftCluster {
     }
 
     /// Crashes a member and drops the requests that wait there for a leader.
-    pub fn crash<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId, cause: Cause) {
+    pub(crate) fn crash<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        cause: Cause,
+    ) {
         self.down_since_by_member[member.index()] = Some((context.now, cause));
         self.requests_awaiting_leader[member.index()].clear();
         self.raft.crash(context, member);
     }
 
     /// Restarts a failed member.
-    pub fn start<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
+    pub(crate) fn start<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
         self.down_since_by_member[member.index()] = None;
         self.raft.restart(context, member);
     }
 
     /// Updates the connectivity between members. Two members are connected if `reaches` returns `true` in both
     /// directions.
-    pub fn set_connectivity<G: RaftEnvironment>(
+    pub(crate) fn set_connectivity<G: RaftEnvironment>(
         &mut self,
         context: &mut RaftContext<'_, G>,
         reaches: impl Fn(MemberId, MemberId) -> bool,
@@ -382,7 +387,7 @@ impl RaftCluster {
 
     /// Returns the change of leadership since the last call: the cluster has either lost or regained a leader with a
     /// quorum. Returns `None` if neither happened. If the leader was lost, `cause` is stored as the reason.
-    pub fn poll_leadership_change(&mut self, now: SimTime, cause: Cause) -> Option<LeadershipChange> {
+    pub(crate) fn poll_leadership_change(&mut self, now: SimTime, cause: Cause) -> Option<LeadershipChange> {
         match (self.raft.leader_with_quorum(), self.leaderless_since) {
             (None, None) => {
                 self.leaderless_since = Some((now, cause));

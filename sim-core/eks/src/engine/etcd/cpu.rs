@@ -229,7 +229,7 @@ impl EtcdMachines {
 
     /// Queues the CPU work for a write to the EKS journal backend. Returns the time at which the write is ready to be
     /// appended to the journal.
-    pub fn prepare(&mut self, member: MemberId, now: SimTime, speed: RequestSpeed) -> SimTime {
+    pub(crate) fn prepare(&mut self, member: MemberId, now: SimTime, speed: RequestSpeed) -> SimTime {
         let work = speed.of(self.request_cpu + self.proposal_cpu) + speed.copying;
         self.queue_cpu_work(member, now, work, SimDuration::ZERO) + speed.overhead
     }
@@ -237,13 +237,18 @@ impl EtcdMachines {
     /// Returns the time at which a member has learned the journal's latest position, which a linearizable read needs.
     /// Concurrent reads share one query to the journal. `handled` is the time at which the read is ready to join a
     /// query, and `length` is the duration of one query.
-    pub fn query_journal_position(&mut self, member: MemberId, handled: SimTime, length: SimDuration) -> SimTime {
+    pub(crate) fn query_journal_position(
+        &mut self,
+        member: MemberId,
+        handled: SimTime,
+        length: SimDuration,
+    ) -> SimTime {
         self.machines[member.index()].read_index_batches.add_work(handled, |_| length)
     }
 
     /// Returns the time at which a member sends a response that is ready at `ready`. If the member is being
     /// defragmented, the response waits until the defragmentation ends.
-    pub fn response_sent_at(&self, member: MemberId, ready: SimTime) -> SimTime {
+    pub(crate) fn response_sent_at(&self, member: MemberId, ready: SimTime) -> SimTime {
         ready.max(self.machines[member.index()].defragmenting_until)
     }
 
@@ -325,7 +330,7 @@ impl EtcdMachines {
 
     /// Returns the CPU demand and capacity of each member. The first value is the total CPU time of the member's
     /// requests so far, in seconds. The second is the number of cores that serve requests.
-    pub fn cpu_demand_and_capacity(&self) -> impl Iterator<Item = (f64, f64)> {
+    pub(crate) fn cpu_demand_and_capacity(&self) -> impl Iterator<Item = (f64, f64)> {
         self.machines
             .iter()
             .map(|machine| (machine.cores.busy_time.as_secs_f64(), machine.cores.core_free_times.len() as f64))
@@ -333,7 +338,7 @@ impl EtcdMachines {
 
     /// Returns a member's CPU time as the operating system would report it. This includes the time that idle threads
     /// spin before they sleep. A request therefore costs several times more on an idle member than on a busy one.
-    /// Spinning delays no request, and [`EtcdMachines::cpu_demand_and_capacity`] does not count it.
+    /// Spinning delays no request, and `EtcdMachines::cpu_demand_and_capacity` does not count it.
     pub fn cpu_time(&self, member: MemberId) -> SimDuration {
         self.machines[member.index()].cpu_time
     }
@@ -369,7 +374,7 @@ impl EtcdMachines {
     }
 
     /// Blocks a member for defragmentation. It neither applies entries nor responds before `until`.
-    pub fn block(&mut self, member: MemberId, until: SimTime) {
+    pub(crate) fn block(&mut self, member: MemberId, until: SimTime) {
         let machine = &mut self.machines[member.index()];
         machine.defragmenting_until = until;
         machine.last_entry_queued_at = machine.last_entry_queued_at.max(until);
@@ -377,7 +382,7 @@ impl EtcdMachines {
     }
 
     /// Resets a member's CPU state after a restart.
-    pub fn restart(&mut self, member: MemberId, parameters: &EtcdParameters) {
+    pub(crate) fn restart(&mut self, member: MemberId, parameters: &EtcdParameters) {
         self.machines[member.index()] = MemberCpu::new(parameters);
     }
 }

@@ -59,11 +59,6 @@ impl LogVolumes {
         &self.volumes[member.index()].fsync_time
     }
 
-    /// Returns a member's median fsync time.
-    pub fn median(&self, member: MemberId) -> SimDuration {
-        self.volumes[member.index()].median_fsync_time()
-    }
-
     /// Applies the most severe of `slowdowns` to a member's fsyncs. Each slowdown is a pair. The first item optionally
     /// replaces the distribution of the fsync time, and the second item multiplies that time.
     pub fn slow_down(&mut self, member: MemberId, slowdowns: &[(Option<Distribution>, u32)]) {

@@ -98,13 +98,8 @@ pub struct Fargate {
 }
 
 impl Fargate {
-    /// Creates the initial Fargate state for a plan, with no micro-VMs.
-    pub fn new(plan: &Plan) -> Self {
-        Fargate::from_spec(Spec::of_plan(plan))
-    }
-
     /// Creates the initial Fargate state for a model, with no micro-VMs.
-    pub(crate) fn from_spec(spec: Spec<'_>) -> Self {
+    pub fn from_spec(spec: Spec<'_>) -> Self {
         let plan = spec.plan();
         let selection = |(planned, workload): (&crate::plan::PlannedWorkload, WorkloadSpec<'_>)| {
             let profiles = Some(plan.cluster.fargate_profiles_of(planned)).filter(|found| !found.is_empty())?;
@@ -154,18 +149,18 @@ impl Fargate {
 
     /// Returns the index of the Fargate profile for a workload's new pods. That is the first existing profile that
     /// selects the pods.
-    pub fn profile_of(&self, workload: WorkloadId) -> Option<usize> {
+    pub(crate) fn profile_of(&self, workload: WorkloadId) -> Option<usize> {
         self.workload_profiles_of(workload)?.profiles.iter().copied().find(|profile| self.is_profile_created[*profile])
     }
 
     /// Marks all profiles as not created yet, for a run that simulates the creation of the cluster.
-    pub fn with_profiles_uncreated(mut self) -> Self {
+    pub(crate) fn with_profiles_uncreated(mut self) -> Self {
         self.is_profile_created.fill(false);
         self
     }
 
     /// Marks a profile as created. From then on, the profile selects new pods.
-    pub fn mark_profile_created(&mut self, profile: usize) {
+    pub(crate) fn mark_profile_created(&mut self, profile: usize) {
         self.is_profile_created[profile] = true;
     }
 
@@ -182,7 +177,7 @@ impl Fargate {
     }
 
     /// Returns the size of the micro-VMs for a workload's pods.
-    pub fn size_of(&self, workload: WorkloadId) -> Option<Resources> {
+    pub(crate) fn size_of(&self, workload: WorkloadId) -> Option<Resources> {
         self.workload_profiles_of(workload)?.pod_size
     }
 
@@ -191,7 +186,7 @@ impl Fargate {
     }
 
     /// Clears the launch queue and the pending retries. Called when the Fargate scheduler gets a new leader.
-    pub fn reset_for_new_leader(&mut self) {
+    pub(crate) fn reset_for_new_leader(&mut self) {
         self.launch_queue.clear();
         self.pods_to_retry.clear();
         self.alarm = None;
@@ -237,25 +232,25 @@ impl Fargate {
     }
 
     /// Returns whether the vCPU quota allows another micro-VM of this size.
-    pub fn has_quota(&self, size: Resources) -> bool {
+    pub(crate) fn has_quota(&self, size: Resources) -> bool {
         self.used_milli_cpu + size.milli_cpu <= self.quota_milli_cpu
     }
 
     /// Returns the Fargate vCPU quota, in vCPUs.
-    pub fn quota(&self) -> u64 {
+    pub(crate) fn quota(&self) -> u64 {
         self.quota_milli_cpu / MILLICORES_PER_VCPU
     }
 
     /// Queues a pod whose launch failed for the next retry. Returns true if no retry is pending yet, in which case the
     /// caller must schedule one.
-    pub fn queue_launch_retry(&mut self, pod: PodId) -> bool {
+    pub(crate) fn queue_launch_retry(&mut self, pod: PodId) -> bool {
         self.failed_launch_count += 1;
         self.pods_to_retry.push(pod);
         self.pods_to_retry.len() == 1
     }
 
     /// Moves the failed launches back into the launch queue.
-    pub fn requeue_failed_launches(&mut self, now: SimTime) {
+    pub(crate) fn requeue_failed_launches(&mut self, now: SimTime) {
         self.launch_queue.extend(std::mem::take(&mut self.pods_to_retry).into_iter().map(|pod| (pod, now)));
     }
 
@@ -285,7 +280,13 @@ impl Fargate {
     ///
     /// # Panics
     /// If Fargate has no size for the workload.
-    pub fn record_launch(&mut self, node: NodeId, pod: PodId, workload: WorkloadId, (profile, zone): (usize, ZoneId)) {
+    pub(crate) fn record_launch(
+        &mut self,
+        node: NodeId,
+        pod: PodId,
+        workload: WorkloadId,
+        (profile, zone): (usize, ZoneId),
+    ) {
         let size = self.size_of(workload).expect("Fargate has the size");
         self.zone_usage_mut(profile, zone).running_micro_vms += 1;
         self.used_milli_cpu += size.milli_cpu;
@@ -295,7 +296,7 @@ impl Fargate {
     }
 
     /// Records the termination of a micro-VM and returns its pod, or `None` if the node is not a running micro-VM.
-    pub fn record_termination(&mut self, node: NodeId) -> Option<PodId> {
+    pub(crate) fn record_termination(&mut self, node: NodeId) -> Option<PodId> {
         let position = self.position_of(node)?;
         let MicroVm { pod, profile, zone, size, is_terminated, .. } = self.micro_vms[position];
         if is_terminated {
@@ -309,22 +310,17 @@ impl Fargate {
     }
 
     /// Returns the pod of a micro-VM.
-    pub fn pod_of(&self, node: NodeId) -> Option<PodId> {
+    pub(crate) fn pod_of(&self, node: NodeId) -> Option<PodId> {
         self.position_of(node).map(|position| self.micro_vms[position].pod)
     }
 
     /// Returns the CPU and memory of a node's micro-VM, or `None` if the node is not a micro-VM.
-    pub fn size_on(&self, node: NodeId) -> Option<Resources> {
+    pub(crate) fn size_on(&self, node: NodeId) -> Option<Resources> {
         self.position_of(node).map(|position| self.micro_vms[position].size)
     }
 
     fn position_of(&self, node: NodeId) -> Option<usize> {
         self.micro_vms.binary_search_by_key(&node, |micro_vm| micro_vm.node).ok()
-    }
-
-    /// Returns whether a profile has a running micro-VM.
-    pub fn runs_any(&self, profile: usize) -> bool {
-        self.zone_usage_by_profile[profile].iter().any(|entry| entry.running_micro_vms > 0)
     }
 
     fn zone_usage_mut(&mut self, profile: usize, zone: ZoneId) -> &mut ZoneUsage {
@@ -333,12 +329,12 @@ impl Fargate {
     }
 
     /// Records the time from a pod's creation to its binding.
-    pub fn record_time_to_binding(&mut self, elapsed: SimDuration) {
+    pub(crate) fn record_time_to_binding(&mut self, elapsed: SimDuration) {
         self.longest_binding_time = self.longest_binding_time.max(Some(elapsed));
     }
 
     /// Records the time from a pod's creation to its readiness.
-    pub fn record_time_to_ready(&mut self, elapsed: SimDuration) {
+    pub(crate) fn record_time_to_ready(&mut self, elapsed: SimDuration) {
         self.times_to_ready.record(elapsed);
     }
 
@@ -348,7 +344,7 @@ impl Fargate {
     }
 
     /// Returns the metrics of a run, in the order of [`crate::record::FARGATE_MEASURES`].
-    pub fn metrics(&self) -> Vec<Metric> {
+    pub(crate) fn metrics(&self) -> Vec<Metric> {
         let vcpus = self.peak_milli_cpu as f64 / MILLICORES_PER_VCPU as f64;
         vec![
             count_metric("fargate.micro_vms", self.launched_count),
@@ -363,7 +359,7 @@ impl Fargate {
 
     /// Returns the numbers of launched, terminated and running micro-VMs. A consistency check verifies that they add
     /// up.
-    pub fn balance(&self) -> Balance {
+    pub(crate) fn balance(&self) -> Balance {
         let inside = self.zone_usage_by_profile.iter().flatten().map(|entry| u64::from(entry.running_micro_vms)).sum();
         let (station, arrived, left) = ("micro-VMs of Fargate".to_owned(), self.launched_count, self.terminated_count);
         Balance { station, arrived, left, refused: 0, lost: 0, inside }

@@ -28,6 +28,7 @@ impl Load {
 
     /// Returns the demand in millicores at the last metrics-server scrape, or `None` if no demand was set by then. The
     /// first scrape is `phase` after time zero, and scrapes repeat every `period`.
+    #[cfg(test)]
     pub fn demand_at_last_scrape(&self, now: SimTime, period: SimDuration, phase: SimDuration) -> Option<u64> {
         let last = last_scrape(now, period, phase);
         let step = self.demand_history.iter().rev().find(|(at, _)| *at <= last);

@@ -106,7 +106,7 @@ impl ImageStore {
     }
 
     /// Registers a pod as waiting for `image`. Queues a pull of the image unless one is already queued or running.
-    pub fn request_pull(&mut self, image: ImageKey, size: PullSize, waiter: Waiter) {
+    pub(crate) fn request_pull(&mut self, image: ImageKey, size: PullSize, waiter: Waiter) {
         match self.pulls.iter_mut().find(|pull| pull.image == image) {
             Some(pull) => pull.waiters.push(waiter),
             None => self.pulls.push(Pull { image, size, phase: PullPhase::Queued, waiters: vec![waiter] }),
@@ -115,7 +115,7 @@ impl ImageStore {
 
     /// Returns the image of the next queued pull, and the first pod that waits for that image. Returns `None` if the
     /// queue is empty or the limit on parallel pulls is reached.
-    pub fn next_queued_pull(&self) -> Option<(ImageKey, Waiter)> {
+    pub(crate) fn next_queued_pull(&self) -> Option<(ImageKey, Waiter)> {
         let running = self.pulls.iter().filter(|pull| pull.phase != PullPhase::Queued).count();
         if self.settings.parallel.is_some_and(|limit| running >= limit) {
             return None;
@@ -130,21 +130,21 @@ impl ImageStore {
     }
 
     /// Starts the pull of `image`. The registry responds at `until`.
-    pub fn start_pull(&mut self, now: SimTime, image: ImageKey, until: SimTime) {
+    pub(crate) fn start_pull(&mut self, now: SimTime, image: ImageKey, until: SimTime) {
         self.advance_pulls_to(now);
         let pull = self.pulls.iter_mut().find(|pull| pull.image == image).expect("the pull is queued");
         pull.phase = PullPhase::AwaitingRegistry { until };
     }
 
     /// Removes a pull that failed to start, and returns the pods that waited for it.
-    pub fn remove_failed_pull(&mut self, image: ImageKey) -> Vec<Waiter> {
+    pub(crate) fn remove_failed_pull(&mut self, image: ImageKey) -> Vec<Waiter> {
         let at = self.pulls.iter().position(|pull| pull.image == image).expect("the pull is queued");
         self.pulls.remove(at).waiters
     }
 
     /// Advances the pulls to `now`, then removes one completed pull. Returns the pulled image and the pods that waited
     /// for it. Several pulls can complete at once, so call this method until it returns `None`.
-    pub fn pop_completed_pull(&mut self, now: SimTime) -> Option<(ImageKey, Vec<Waiter>)> {
+    pub(crate) fn pop_completed_pull(&mut self, now: SimTime) -> Option<(ImageKey, Vec<Waiter>)> {
         self.advance_pulls_to(now);
         let is_done =
             |pull: &Pull| matches!(pull.phase, PullPhase::UnpackingLastLayer { unpack } if unpack < EPSILON_BYTES);
@@ -155,7 +155,7 @@ impl ImageStore {
 
     /// Returns the next time at which a pull changes phase, and a generation number for the timer that the caller sets.
     /// Each call invalidates the timers of earlier calls.
-    pub fn reset_timer(&mut self) -> Option<(SimTime, u32)> {
+    pub(crate) fn reset_timer(&mut self) -> Option<(SimTime, u32)> {
         self.timer_generation = self.timer_generation.wrapping_add(1);
         let rates = self.rates_per_pull();
         let due = self.pulls.iter().filter_map(|pull| match pull.phase {
@@ -172,7 +172,7 @@ impl ImageStore {
     }
 
     /// Returns whether the timer with this generation is still valid.
-    pub fn is_current(&self, generation: u32) -> bool {
+    pub(crate) fn is_current(&self, generation: u32) -> bool {
         self.timer_generation == generation
     }
 

@@ -8,8 +8,7 @@ use crate::cause::{Cause, TimelineEventId};
 use crate::ids::ApiServerId;
 use crate::parameters::LeaderElectionParameters;
 use crate::record::LeaderlessPeriod;
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedMap};
 
 /// The leader election Lease of one component, and the candidates for it. Each API server instance runs one candidate.
 #[derive(Clone, Debug)]

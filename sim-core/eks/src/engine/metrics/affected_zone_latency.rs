@@ -2,9 +2,10 @@
 
 use super::requests::RequestMeasurements;
 use crate::measures::duration_metric;
-use crate::plan::{Plan, ZoneId};
+use crate::plan::ZoneId;
 use crate::spec::{Spec, StepSpec};
-use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
+use sim_kernel::statistics::Histogram;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::{LatencyHistogram, Metric};
 
 const AFFECTED_ZONES_METRIC: &str = "api.latency.p99.kubelet.struck_zone";
@@ -35,11 +36,6 @@ impl AffectedZoneLatency {
             is_zone_affected: affected,
             latency_by_zone: Vec::new(),
         }
-    }
-
-    /// Creates a collector for the faults of a plan.
-    pub fn new(plan: &Plan) -> Self {
-        Self::from_spec(Spec::of_plan(plan))
     }
 
     /// Changes the zones that count as affected, also for the requests so far.

@@ -13,7 +13,8 @@ use crate::measures::requests::{RequestMetric, Requester};
 use crate::measures::{build_metric, duration_metric};
 use crate::plan::Plan;
 use crate::record::CLIENT_MEASURES;
-use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
+use sim_kernel::statistics::Histogram;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::Metric;
 
 /// Collects the API requests that start after the warm-up, separately for each client that the scenario defines by

@@ -10,7 +10,8 @@ use crate::measures::{build_metric, duration_metric};
 use crate::metric_collection::Collection;
 use crate::plan::Plan;
 use crate::record::{ClientRecord, VerbRecord};
-use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
+use sim_kernel::statistics::Histogram;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Metric, Series};
 
 /// Collects the API requests of all client classes. The totals count the requests that begin after the warm-up. The
@@ -68,6 +69,7 @@ impl ApiRequestMetrics {
 
     /// Counts a request that a client has started.
     #[inline]
+    #[cfg(test)]
     pub fn record_start(&mut self, now: SimTime, op: ApiOp) {
         self.record_starts(now, op, 1);
     }
@@ -102,6 +104,7 @@ impl ApiRequestMetrics {
     }
 
     /// Records the outcome and latency of a request.
+    #[cfg(test)]
     pub fn record_request(&mut self, now: SimTime, started_at: SimTime, op: ApiOp, outcome: Outcome) {
         self.record_outcomes((started_at, now.saturating_since(started_at)), op, outcome, 1);
         if outcome == Outcome::Succeeded {
@@ -171,11 +174,6 @@ impl ApiRequestMetrics {
         self.stats_by_verb.iter().filter(move |verb| verb.class == Some(class))
     }
 
-    /// Returns the number of requests with this verb and outcome after the warm-up.
-    pub fn count(&self, verb: usize, outcome: Outcome) -> u64 {
-        self.stats_by_verb[verb].counts_by_outcome[outcome as usize]
-    }
-
     /// Returns the request statistics of each client class, with one entry per verb.
     pub fn records(&self) -> Vec<ClientRecord> {
         let class_record = |class: ClientClass| ClientRecord {
@@ -214,6 +212,7 @@ impl ApiRequestMetrics {
     }
 
     /// Returns the availability and latency series of each class up to `end`.
+    #[cfg(test)]
     pub fn take_series(&mut self, end: SimTime) -> Vec<Series> {
         let mut series = Vec::new();
         for (class, log) in ClientClass::ALL.into_iter().zip(&mut self.logs) {

@@ -176,6 +176,7 @@ impl Bill {
 
     /// Appends one usage entry to `offerings` for each of `profiles` Fargate profiles. A Fargate pod's CPU and memory
     /// are billed per second, for at least the duration `minimum`.
+    #[cfg(test)]
     pub fn with_fargate(mut self, profiles: usize, minimum: SimDuration) -> Self {
         self.first_fargate_offering = self.offerings.len();
         self.min_fargate_time = minimum;

@@ -21,13 +21,6 @@ impl ControlPlaneLatency {
         ControlPlaneLatency { is_disabled: off, counted_from, ..ControlPlaneLatency::default() }
     }
 
-    /// Records the latency of an etcd request. `sent` is the time at which the request reached the etcd member, and
-    /// `now` is the time of the response.
-    #[inline]
-    pub fn record_etcd_response(&mut self, now: SimTime, sent: SimTime, is_write: bool) {
-        self.record_etcd_responses(now, sent, is_write, 1);
-    }
-
     /// Records `count` etcd responses with the same latency.
     #[inline(always)]
     pub(crate) fn record_etcd_responses(&mut self, now: SimTime, sent: SimTime, is_write: bool, count: u64) {

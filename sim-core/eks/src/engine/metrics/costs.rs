@@ -181,18 +181,6 @@ fn lines_without_one_off_pulls(bill: &Bill, plan: &Plan, end: SimTime, hours: f6
     Some(bill_lines_for_period(&recurring, plan, end, hours))
 }
 
-/// Returns each category's cost during the run and per month. The monthly cost is extrapolated from `lines`.
-pub fn cost_measures(lines: &[BillLine], plan: &Plan, end: SimTime) -> Vec<Metric> {
-    let metrics = RunCost::from_lines(lines, plan, end).measures(plan);
-    metrics.into_iter().filter(|measure| !measure.name.starts_with("cost.incident")).collect()
-}
-
-/// Returns the cost of Fargate and EKS Auto Mode during the run and per month. The monthly cost is extrapolated from
-/// `lines`.
-pub fn further_cost_measures(lines: &[BillLine], plan: &Plan, end: SimTime) -> Vec<Metric> {
-    RunCost::from_lines(lines, plan, end).further_measures(plan)
-}
-
 /// The relative difference between two bills that is treated as rounding error.
 const ROUNDING_TOLERANCE: f64 = 1e-9;
 

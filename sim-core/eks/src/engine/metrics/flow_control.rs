@@ -2,7 +2,8 @@
 
 use crate::api_op::Level;
 use crate::measures::{count_metric, duration_metric};
-use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
+use sim_kernel::statistics::Histogram;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::Metric;
 
 /// Collects the rejections and queue waits of each priority level after the warm-up.
@@ -35,13 +36,7 @@ impl FlowControlMetrics {
         }
     }
 
-    /// Records that a request was dispatched (got its seats) after queueing for `waited`.
-    #[inline]
-    pub fn record_dispatch(&mut self, now: SimTime, level: Level, waited: SimDuration) {
-        self.record_dispatches(now, level, waited, 1);
-    }
-
-    /// Like [`Self::record_dispatch`], for `count` requests.
+    /// Records that `count` requests were dispatched (got their seats) after queueing for `waited`.
     #[inline]
     pub(crate) fn record_dispatches(&mut self, now: SimTime, level: Level, waited: SimDuration, count: u64) {
         if self.is_disabled || now < self.counted_from {

@@ -5,8 +5,7 @@ use crate::measures::{build_metric, duration_metric};
 use crate::objects::Objects;
 use crate::plan::{Plan, WorkloadKind};
 use crate::record::{has_workload_objective, workload_metric_names, workloads_with_own_metrics};
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedMap};
 use sim_study::Metric;
 
 /// A kind of wait for pods to become available.

@@ -34,8 +34,7 @@ use harm::{Harm, SlowLimit};
 pub(crate) use incident::Incident;
 use log::{RequestWindow, sum_of};
 use sim_kernel::{SimDuration, SimTime};
-use sim_study::internal::{excess_metric, pooled_metric};
-use sim_study::{LatencyDistribution, LatencyHistogram, Metric, Objective, Series};
+use sim_study::{LatencyDistribution, LatencyHistogram, Metric, Objective, Series, excess_metric, pooled_metric};
 
 /// The percentiles that are reported for each phase and in the time series.
 pub(crate) const PERCENTILES: [u8; 2] = [50, 99];

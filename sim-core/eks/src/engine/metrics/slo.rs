@@ -9,7 +9,8 @@
 use crate::api_op::{ApiOp, Verb, WorkKind};
 use crate::measures::duration_metric;
 use crate::plan::Plan;
-use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
+use sim_kernel::statistics::Histogram;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::Metric;
 
 /// The kinds of calls that have separate SLOs.
@@ -54,6 +55,7 @@ impl SloMetrics {
     /// Records the response to a call that arrived at `arrived`. Watches and other long-running streaming requests are
     /// not counted.
     #[inline]
+    #[cfg(test)]
     pub fn record_response(&mut self, now: SimTime, arrived: SimTime, op: ApiOp) {
         self.record_responses(now, arrived, op, 1);
     }

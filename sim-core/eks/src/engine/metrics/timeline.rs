@@ -154,6 +154,7 @@ impl Timeline {
     ///
     /// `kind` is a short constant such as `node/not-ready`. `subject` is a number, such as a zone index, that
     /// distinguishes events of the same kind.
+    #[cfg(test)]
     pub fn note(
         &mut self,
         now: SimTime,
@@ -275,6 +276,7 @@ impl Timeline {
 
     /// Returns the weight (importance) of the latest event that [`Timeline::note`] recorded with this subject and one
     /// of these kinds.
+    #[cfg(test)]
     pub fn weight_of_latest(&self, subject: u64, kinds: &[&str]) -> Option<Weight> {
         self.latest_weight_by_kind_name(subject.into(), kinds)
     }

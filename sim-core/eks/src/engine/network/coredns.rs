@@ -57,7 +57,7 @@ impl QueryOutcome {
     }
 
     /// Returns the loss rate of the queries that need the VPC resolver.
-    pub fn lost_upstream(&self) -> f64 {
+    pub(crate) fn lost_upstream(&self) -> f64 {
         1.0 - (1.0 - self.lost_by_replicas) * (1.0 - self.lost_by_resolver)
     }
 }

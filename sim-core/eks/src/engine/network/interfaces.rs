@@ -161,12 +161,6 @@ impl Interfaces {
         self.free_addresses[subnet].max(0) as u32
     }
 
-    /// Returns the number of interfaces that could not be created because the control plane subnets had no free
-    /// address.
-    pub fn refused(&self) -> u64 {
-        self.failed_attachments
-    }
-
     /// Creates an interface for an API server and returns the interface's index. Prefers a subnet in the server's zone,
     /// and otherwise uses the subnet with the most free addresses. Returns `None` if all control plane subnets are
     /// full, or if no slot is free.

@@ -19,7 +19,7 @@
 //! a security group is assumed or has a prefix list, or it leads to STS, which Pod Identity does not need. So is a flow
 //! to AWS or the API if the dump has nodes, which may use a proxy.
 
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 use super::vpc::{DnsView, SiteId, Target, Vpc, services_to_join};
 use crate::engine::node_autoscaling::autoscaler::Scaler;

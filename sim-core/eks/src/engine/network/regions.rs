@@ -65,12 +65,12 @@ impl Distances {
     }
 
     /// Returns a value that has no measured round-trip time for any pair of zones.
-    pub fn unknown() -> Self {
+    pub(crate) fn unknown() -> Self {
         Distances { region: None, physical_zones: Vec::new() }
     }
 
     /// Returns the measured round trip between two zones in seconds, if there is one.
-    pub fn round_trip_s(&self, a: usize, b: usize) -> Option<f64> {
+    pub(crate) fn round_trip_s(&self, a: usize, b: usize) -> Option<f64> {
         let region = &REGION_LATENCIES[self.region?];
         let (low, high) =
             (self.physical_zones[a].min(self.physical_zones[b]), self.physical_zones[a].max(self.physical_zones[b]));
@@ -81,16 +81,6 @@ impl Distances {
         let earlier_pairs = low * region.zone_count - low * (low + 1) / 2;
         Some(region.round_trips_ms[earlier_pairs + high - low - 1] / 1000.0)
     }
-}
-
-/// Returns the measured round-trip times between a region's zones, in milliseconds and in no particular order.
-pub fn measured_ms(region: &str) -> &'static [f64] {
-    REGION_LATENCIES.iter().find(|measured| measured.name == region).map_or(&[], |measured| measured.round_trips_ms)
-}
-
-/// Returns the regions that have measurements.
-pub fn measured_regions() -> impl Iterator<Item = &'static str> {
-    REGION_LATENCIES.iter().map(|measured| measured.name)
 }
 
 #[cfg(test)]

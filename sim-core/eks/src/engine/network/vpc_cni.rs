@@ -173,7 +173,7 @@ pub struct AddressPool {
 
 impl AddressPool {
     /// Creates a pool with only the primary ENI and no pod addresses.
-    pub fn new(now: SimTime) -> Self {
+    pub(crate) fn new(now: SimTime) -> Self {
         AddressPool {
             enis: vec![Eni { is_attached: true, attached_at: now, ..Eni::default() }],
             cooldowns: VecDeque::new(),
@@ -196,7 +196,7 @@ impl AddressPool {
     }
 
     /// Returns the number of addresses assigned to pods.
-    pub fn used(&self) -> u32 {
+    pub(crate) fn used(&self) -> u32 {
         self.assigned_addresses
     }
 
@@ -248,12 +248,12 @@ impl AddressPool {
     }
 
     /// Adds a pod to the list of pods that wait for an address. The kubelet retries the pod's sandbox every `interval`.
-    pub fn add_waiting_pod(&mut self, now: SimTime, pod: PodId, interval: SimDuration) {
+    pub(crate) fn add_waiting_pod(&mut self, now: SimTime, pod: PodId, interval: SimDuration) {
         self.waiting_pods.push(WaitingPod { pod, last_attempt: now, retry_interval: interval });
     }
 
     /// Returns the waiting pod whose sandbox retry is scheduled for `now`, if any, and records the attempt.
-    pub fn take_due_sandbox_retry(&mut self, now: SimTime) -> Option<PodId> {
+    pub(crate) fn take_due_sandbox_retry(&mut self, now: SimTime) -> Option<PodId> {
         let (_, pod) = self.turn.take_if(|(at, _)| *at == now)?;
         for waiting in self.waiting_pods.iter_mut().filter(|waiting| waiting.pod == pod) {
             waiting.last_attempt = now;
@@ -262,13 +262,13 @@ impl AddressPool {
     }
 
     /// Removes a waiting pod that got an address or was deleted.
-    pub fn remove_waiting_pod(&mut self, pod: PodId) {
+    pub(crate) fn remove_waiting_pod(&mut self, pod: PodId) {
         self.waiting_pods.retain(|waiting| waiting.pod != pod);
     }
 
     /// Returns the time and the pod of the next sandbox retry that will get an address, assuming that nothing else
     /// changes.
-    pub fn plan_sandbox_retry(&mut self, now: SimTime, settings: &PoolSettings) -> Option<(SimTime, PodId)> {
+    pub(crate) fn plan_sandbox_retry(&mut self, now: SimTime, settings: &PoolSettings) -> Option<(SimTime, PodId)> {
         if self.waiting_pods.is_empty() {
             return None;
         }
@@ -291,7 +291,7 @@ impl AddressPool {
 
     /// Unassigns all addresses, without a cooldown, after the node's pods have stopped. Returns the pods that were
     /// waiting for an address.
-    pub fn unassign_all(&mut self) -> impl Iterator<Item = PodId> + use<> {
+    pub(crate) fn unassign_all(&mut self) -> impl Iterator<Item = PodId> + use<> {
         for eni in &mut self.enis {
             eni.assigned_addresses = 0;
             eni.addresses_in_cooldown = 0;
@@ -317,7 +317,7 @@ impl AddressPool {
     }
 
     /// Returns the allocation or release that the VPC CNI should request from EC2 at `now`, if any.
-    pub fn plan_pool_change(&mut self, now: SimTime, settings: &PoolSettings) -> Option<PoolChange> {
+    pub(crate) fn plan_pool_change(&mut self, now: SimTime, settings: &PoolSettings) -> Option<PoolChange> {
         self.expire_cooldowns(now);
         if self.coming.is_some() {
             return None;
@@ -336,7 +336,7 @@ impl AddressPool {
 
     /// Returns the time at which the pool may next need to allocate or release addresses, assuming that no pod starts
     /// or stops.
-    pub fn plan_next_reconcile(&mut self, now: SimTime, settings: &PoolSettings) -> Option<SimTime> {
+    pub(crate) fn plan_next_reconcile(&mut self, now: SimTime, settings: &PoolSettings) -> Option<SimTime> {
         self.expire_cooldowns(now);
         if self.coming.is_some() {
             return None;
@@ -453,7 +453,7 @@ impl AddressPool {
     }
 
     /// Adds a completed allocation to the pool.
-    pub fn increase_pool(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) {
+    pub(crate) fn increase_pool(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) {
         self.consecutive_failures = 0;
         self.changed_at = now;
         match change {
@@ -475,7 +475,7 @@ impl AddressPool {
 
     /// Releases addresses or detaches an ENI, as `change` specifies. Returns the number of addresses that go back to
     /// the subnet.
-    pub fn decrease_pool(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) -> u32 {
+    pub(crate) fn decrease_pool(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) -> u32 {
         self.changed_at = now;
         match change {
             PoolChange::Release { eni, count } => {
@@ -493,12 +493,12 @@ impl AddressPool {
     }
 
     /// Blocks allocations until `time`.
-    pub fn block_allocations_until(&mut self, time: SimTime) {
+    pub(crate) fn block_allocations_until(&mut self, time: SimTime) {
         self.next_allocation_at = time;
     }
 
     /// Records a failed EC2 call and returns the number of consecutive failures.
-    pub fn record_ec2_failure(&mut self) -> u32 {
+    pub(crate) fn record_ec2_failure(&mut self) -> u32 {
         self.consecutive_failures += 1;
         self.consecutive_failures
     }

@@ -205,7 +205,7 @@ impl Zones {
     }
 
     /// Returns the mean one-way delay between two zones, with the latency of impairments but without retransmissions.
-    pub fn present_mean(&self, a: ZoneId, b: ZoneId) -> SimDuration {
+    pub(crate) fn present_mean(&self, a: ZoneId, b: ZoneId) -> SimDuration {
         if self.impairments.is_empty() {
             return self.mean(a, b);
         }
@@ -224,7 +224,7 @@ impl Zones {
     }
 
     /// Returns the mean one-way delay of a hop, without impairments.
-    pub fn mean_of(&self, leg: Leg) -> SimDuration {
+    pub(crate) fn mean_of(&self, leg: Leg) -> SimDuration {
         self.delay_distribution(leg).mean
     }
 
@@ -240,7 +240,7 @@ impl Zones {
     }
 
     /// Draws the delay of a message between two zones, including impairments.
-    pub fn delay(&self, a: ZoneId, b: ZoneId, draw: &mut Draw) -> SimDuration {
+    pub(crate) fn delay(&self, a: ZoneId, b: ZoneId, draw: &mut Draw) -> SimDuration {
         let one_way = self.clear_delay((NetworkLocation::Zone(a), b), draw);
         self.impaired(one_way, &[(NetworkLocation::Zone(a), b)], draw)
     }
@@ -253,7 +253,7 @@ impl Zones {
 
     /// Returns `base_delay` plus the delay that impaired zones add on the hops `legs`. The added delay consists of
     /// extra latency and TCP retransmissions.
-    pub fn impaired(&self, base_delay: SimDuration, legs: &[Leg], draw: &mut Draw) -> SimDuration {
+    pub(crate) fn impaired(&self, base_delay: SimDuration, legs: &[Leg], draw: &mut Draw) -> SimDuration {
         if self.impairments.is_empty() {
             return base_delay;
         }
@@ -262,7 +262,7 @@ impl Zones {
     }
 
     /// Draws the latency that impaired zones add on the hops `legs`, without retransmissions.
-    pub fn added_latency(&self, legs: &[Leg], draw: &mut Draw) -> SimDuration {
+    pub(crate) fn added_latency(&self, legs: &[Leg], draw: &mut Draw) -> SimDuration {
         let crossed =
             |impairment: &Impairment| legs.iter().filter(|leg| crosses_zone_boundary(**leg, impairment.zone)).count();
         let mut added = SimDuration::ZERO;
@@ -275,7 +275,7 @@ impl Zones {
     }
 
     /// Returns the probability that a TCP segment is lost on any of the hops `legs`.
-    pub fn loss(&self, legs: &[Leg]) -> f64 {
+    pub(crate) fn loss(&self, legs: &[Leg]) -> f64 {
         let delivery_probability = |leg: &Leg| {
             let crossed = self.impairments.iter().filter(|impairment| crosses_zone_boundary(*leg, impairment.zone));
             crossed.map(|impairment| 1.0 - impairment.loss).product::<f64>()
@@ -285,7 +285,12 @@ impl Zones {
 
     /// Draws the retransmission delay of a segment with loss probability `loss`. The timeout starts at `timeout` and
     /// doubles up to TCP's maximum.
-    pub fn draw_retransmission_delay(&self, loss: f64, mut timeout: SimDuration, draw: &mut Draw) -> SimDuration {
+    pub(crate) fn draw_retransmission_delay(
+        &self,
+        loss: f64,
+        mut timeout: SimDuration,
+        draw: &mut Draw,
+    ) -> SimDuration {
         let mut delay = SimDuration::ZERO;
         while loss > 0.0 && draw.chance(loss) {
             delay += timeout;
@@ -295,7 +300,7 @@ impl Zones {
     }
 
     /// Draws the retransmission delay of a message between two zones whose one-way delay is `one_way`.
-    pub fn draw_retransmission_delay_between(
+    pub(crate) fn draw_retransmission_delay_between(
         &self,
         a: ZoneId,
         b: ZoneId,
@@ -311,7 +316,7 @@ impl Zones {
 
     /// Returns the time of a TCP segment's first retransmission at or after `now`. The segment was first sent at `sent`
     /// and has not been acknowledged. `one_way` is the one-way delay.
-    pub fn next_retransmission_at(&self, sent: SimTime, one_way: SimDuration, now: SimTime) -> SimTime {
+    pub(crate) fn next_retransmission_at(&self, sent: SimTime, one_way: SimDuration, now: SimTime) -> SimTime {
         let mut timeout = self.min_retransmission_timeout + one_way * 2;
         let mut next = sent + timeout;
         while next < now {
@@ -322,28 +327,28 @@ impl Zones {
     }
 
     /// Adds latency and packet loss to a zone. The effects of several impairments of one zone add up.
-    pub fn impair(&mut self, impairment: Impairment) {
+    pub(crate) fn impair(&mut self, impairment: Impairment) {
         self.impairments.push(impairment);
     }
 
     /// Removes an impairment and returns its zone.
-    pub fn clear(&mut self, index: u32) -> Option<ZoneId> {
+    pub(crate) fn clear(&mut self, index: u32) -> Option<ZoneId> {
         let found = self.impairments.iter().position(|impairment| impairment.index == index)?;
         Some(self.impairments.remove(found).zone)
     }
 
     /// Returns whether a zone is impaired.
-    pub fn is_zone_impaired(&self, zone: ZoneId) -> bool {
+    pub(crate) fn is_zone_impaired(&self, zone: ZoneId) -> bool {
         self.impairments.iter().any(|impairment| impairment.zone == zone)
     }
 
     /// Returns whether any zone is impaired.
-    pub fn is_impaired(&self) -> bool {
+    pub(crate) fn is_impaired(&self) -> bool {
         !self.impairments.is_empty()
     }
 
     /// Partitions a link. If the link is partitioned several times, it stays down until all partitions are healed.
-    pub fn cut(&mut self, link: NetworkLink) {
+    pub(crate) fn cut(&mut self, link: NetworkLink) {
         for pair in self.pair_indices_of(link) {
             self.partition_counts[pair] += 1;
         }
@@ -353,7 +358,7 @@ impl Zones {
     }
 
     /// Heals one partition of a link.
-    pub fn heal(&mut self, link: NetworkLink) {
+    pub(crate) fn heal(&mut self, link: NetworkLink) {
         for pair in self.pair_indices_of(link) {
             self.partition_counts[pair] =
                 self.partition_counts[pair].checked_sub(1).expect("only a partitioned link is healed");
@@ -377,12 +382,12 @@ impl Zones {
     }
 
     /// Returns the links from a zone to all other zones.
-    pub fn links_from(&self, zone: ZoneId) -> Vec<NetworkLink> {
+    pub(crate) fn links_from(&self, zone: ZoneId) -> Vec<NetworkLink> {
         self.other_zones(zone).map(|other| NetworkLink::Between(zone, other)).collect()
     }
 
     /// Returns whether two zones are connected, regardless of power. A zone always reaches itself.
-    pub fn reaches(&self, a: ZoneId, b: ZoneId) -> bool {
+    pub(crate) fn reaches(&self, a: ZoneId, b: ZoneId) -> bool {
         a == b || self.partition_counts[self.pair_index(a, b)] == 0
     }
 
@@ -393,7 +398,7 @@ impl Zones {
     }
 
     /// Returns whether traffic can pass over a hop, that is, no partition blocks it.
-    pub fn passes(&self, (place, zone): Leg) -> bool {
+    pub(crate) fn passes(&self, (place, zone): Leg) -> bool {
         match place {
             NetworkLocation::Zone(from) => self.reaches(from, zone),
             NetworkLocation::Internet(_) => !self.is_partitioned_from_internet(zone),
@@ -406,17 +411,17 @@ impl Zones {
     }
 
     /// Returns whether a zone is reachable from the internet.
-    pub fn is_reachable_from_internet(&self, zone: ZoneId) -> bool {
+    pub(crate) fn is_reachable_from_internet(&self, zone: ZoneId) -> bool {
         self.has_power(zone) && !self.is_partitioned_from_internet(zone)
     }
 
     /// Returns the number of times that a zone became unreachable from the internet, by a power failure or a partition.
-    pub fn outages(&self, zone: ZoneId) -> u32 {
+    pub(crate) fn outages(&self, zone: ZoneId) -> u32 {
         self.internet_outage_counts[zone.index()]
     }
 
     /// Cuts a zone's power. Returns false if it was already down.
-    pub fn lose_power(&mut self, zone: ZoneId, now: SimTime, cause: Cause) -> bool {
+    pub(crate) fn lose_power(&mut self, zone: ZoneId, now: SimTime, cause: Cause) -> bool {
         let had_power = self.power_failures[zone.index()].is_none();
         if had_power {
             self.power_failures[zone.index()] = Some(PowerFailure { since: now, cause });
@@ -427,22 +432,22 @@ impl Zones {
     }
 
     /// Restores a zone's power.
-    pub fn regain_power(&mut self, zone: ZoneId) {
+    pub(crate) fn regain_power(&mut self, zone: ZoneId) {
         self.power_failures[zone.index()] = None;
     }
 
     /// Returns whether a zone has power.
-    pub fn has_power(&self, zone: ZoneId) -> bool {
+    pub(crate) fn has_power(&self, zone: ZoneId) -> bool {
         self.power_failures[zone.index()].is_none()
     }
 
     /// Returns the time and cause of a zone's power failure, or `None` if it has power.
-    pub fn power_off_since(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
+    pub(crate) fn power_off_since(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
         self.power_failures[zone.index()].map(|failure| (failure.since, failure.cause))
     }
 
     /// Returns the number of a zone's power failures.
-    pub fn power_failure_count(&self, zone: ZoneId) -> u32 {
+    pub(crate) fn power_failure_count(&self, zone: ZoneId) -> u32 {
         self.power_failure_counts[zone.index()]
     }
 

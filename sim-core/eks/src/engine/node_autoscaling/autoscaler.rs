@@ -139,26 +139,6 @@ impl NodeAutoscaler {
             .expect("a client has a candidate")
     }
 
-    /// Returns the leader of the Cluster Autoscaler, if it has one.
-    pub fn holder(&self) -> Option<PodId> {
-        self.lease(Scaler::ClusterAutoscaler).holder()
-    }
-
-    /// Renews the lease of the Cluster Autoscaler.
-    pub fn renew_cluster_autoscaler_lease(&mut self, now: SimTime) {
-        self.lease_mut(Scaler::ClusterAutoscaler).renew(now);
-    }
-
-    /// Returns whether another pod may acquire the Cluster Autoscaler's Lease. `lease` is the lease duration.
-    pub fn is_vacant(&self, now: SimTime, lease: SimDuration) -> bool {
-        self.lease(Scaler::ClusterAutoscaler).is_vacant(now, lease)
-    }
-
-    /// Makes a pod the leader of the Cluster Autoscaler.
-    pub fn acquire_cluster_autoscaler_lease(&mut self, now: SimTime, pod: PodId) {
-        self.lease_mut(Scaler::ClusterAutoscaler).acquire(now, pod);
-    }
-
     /// Adds a pod that has just failed to schedule, and for which no node has been requested yet.
     pub(super) fn add_unschedulable_pod(&mut self, now: SimTime, pod: PodId) {
         self.unschedulable.push((now, pod, false));
@@ -177,22 +157,5 @@ impl NodeAutoscaler {
         let pod = self.lease(owner).holder()?;
         let candidate = self.leader_candidate_of_pod(pod)?;
         (candidate.is_leading(now) && is_candidate_container_running(cluster, candidate)).then_some(pod)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lease_becomes_vacant_when_it_expires() {
-        let lease = SimDuration::from_secs(15);
-        let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let mut scaler = NodeAutoscaler::default();
-        assert!(scaler.is_vacant(at(0), lease));
-        scaler.acquire_cluster_autoscaler_lease(at(0), PodId(3));
-        scaler.renew_cluster_autoscaler_lease(at(10));
-        assert!(!scaler.is_vacant(at(24), lease));
-        assert!(scaler.is_vacant(at(25), lease));
     }
 }

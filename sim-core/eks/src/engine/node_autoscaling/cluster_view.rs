@@ -15,8 +15,7 @@ use crate::ids::{GroupId, NodeId, PodId};
 use crate::model::Model;
 use crate::plan::{NodePool, Taint, TaintEffect};
 use crate::spec::Spec;
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, SortedMap};
 
 /// The number of groups of equivalent pods that are found by scanning. The pods of one node rarely form more, and a map
 /// would cost more than it saves.

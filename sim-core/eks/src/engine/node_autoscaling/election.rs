@@ -32,7 +32,7 @@ use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::ids::{NodeId, PodId};
 use crate::objects::LeaseTiming;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::SimTime;
 
 /// The contents of a Lease that has a holder (upstream: `LeaderElectionRecord`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,11 +58,6 @@ impl Lease {
         if let Some(record) = &mut self.record {
             record.renewed_at = now;
         }
-    }
-
-    /// Returns whether the Lease has no holder, or was not renewed for `duration`.
-    pub(super) fn is_vacant(&self, now: SimTime, duration: SimDuration) -> bool {
-        self.record.is_none_or(|record| now.saturating_since(record.renewed_at) >= duration)
     }
 
     pub(super) fn acquire(&mut self, now: SimTime, pod: PodId) {
@@ -199,6 +194,7 @@ pub(super) fn is_candidate_container_running(cluster: &ClusterState, candidate: 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use sim_kernel::SimDuration;
 
     const TIMING: LeaseTiming = LeaseTiming::CONTROLLER_RUNTIME;
 

@@ -18,8 +18,7 @@ use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::record::{EventKind, Weight};
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{SimTime, SortedMap, StreamId};
 
 const FIRST_SCAN_OFFSET_STREAM: StreamId = StreamId::new("cluster-autoscaler/phase");
 

@@ -232,7 +232,6 @@ impl SchedulerContext<'_> {
                     pod: other,
                     priority: other_priority,
                     since: state.created,
-                    takes: placement.requests_of(state.deployment),
                     violates: false,
                 });
             }

@@ -18,9 +18,6 @@
 //!
 //! Not modelled: the ImageLocality score, dynamic resource allocation, and pods that tolerate a cordoned node.
 
-// `admits` holds compatibility methods. It is declared here because those methods need this module's private items.
-#[path = "../../compat/admits.rs"]
-mod admits;
 mod compiled_model;
 mod deciding_filter;
 mod empty_nodes;
@@ -50,7 +47,6 @@ use crate::plan::{Offering, Plan, Taint, ZoneId};
 use crate::quantity::Resources;
 use crate::record::Balance;
 use crate::spec::Spec;
-pub use admits::Admits;
 pub(super) use compiled_model::CompiledModel;
 pub use empty_nodes::Obstacle;
 pub(crate) use empty_nodes::{EmptyNode, TotalRequests};
@@ -222,7 +218,7 @@ impl Placement {
     }
 
     /// Adds a Fargate node, on which the scheduler places nothing. Nodes must be added in order of id.
-    pub fn add_micro_vm(&mut self, zone: ZoneId, id: OfferingId, size: Resources) {
+    pub(crate) fn add_micro_vm(&mut self, zone: ZoneId, id: OfferingId, size: Resources) {
         self.add_node(self.classes.class_of_new_node(id, zone), zone, resource_amounts(size, 0, 1));
     }
 
@@ -297,7 +293,7 @@ impl Placement {
     }
 
     /// Returns the number of nodes ever added.
-    pub fn nodes(&self) -> usize {
+    pub(crate) fn nodes(&self) -> usize {
         self.nodes.len()
     }
 
@@ -314,21 +310,6 @@ impl Placement {
     /// Removes a workload's terminating pod from a node, which frees the pod's resources.
     pub fn remove_terminating_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
         self.remove_terminating_pod(self.newest_pod_key(workload), node);
-    }
-
-    /// Reserves resources on a node for a nominated pod (`delta` = 1), or releases them (`delta` = -1).
-    pub fn adjust_nominated_reservation(&mut self, workload: WorkloadId, node: NodeId, delta: i32) {
-        self.assume(self.newest_pod_key(workload), node, delta);
-    }
-
-    /// Removes a pod from a node for a simulation. [`Placement::assume_workload_pod`] undoes it.
-    pub fn forget_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
-        self.adjust_nominated_reservation(workload, node, -1);
-    }
-
-    /// Adds a pod to a node for a simulation. [`Placement::forget_workload_pod`] undoes it.
-    pub fn assume_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
-        self.adjust_nominated_reservation(workload, node, 1);
     }
 
     /// Binds a pod to a node.
@@ -428,28 +409,28 @@ impl Placement {
 
     /// Returns the number of pods bound so far, of pods removed so far, and of current Nodes. Callers compare two
     /// results to detect a change in the cluster.
-    pub fn change_counters(&self) -> [u64; 3] {
+    pub(crate) fn change_counters(&self) -> [u64; 3] {
         [self.bound_pods, self.removed_pods, self.used_classes.node_count() as u64]
     }
 
     /// Returns the resource requests of a workload's pod.
-    pub fn requests_of(&self, workload: WorkloadId) -> ResourceAmounts {
+    pub(crate) fn requests_of(&self, workload: WorkloadId) -> ResourceAmounts {
         self.templates[workload.index()].requests
     }
 
     /// Returns the free resources of a node.
-    pub fn free_on(&self, node: NodeId) -> ResourceAmounts {
+    pub(crate) fn free_on(&self, node: NodeId) -> ResourceAmounts {
         self.nodes[node.index()].free
     }
 
     /// Returns the allocatable resources of a node.
-    pub fn capacity_of(&self, node: NodeId) -> ResourceAmounts {
+    pub(crate) fn capacity_of(&self, node: NodeId) -> ResourceAmounts {
         self.capacity[node.index()]
     }
 
     /// Returns the counts of pods that were assigned to a node, have left their node, and are still on a node. The
     /// counts are used to check that no pod is lost.
-    pub fn balance(&self, pods: &Pods) -> Balance {
+    pub(crate) fn balance(&self, pods: &Pods) -> Balance {
         let is_on_node =
             |pod: &&Pod| pod.node.is_some() && !matches!(pod.object(), PodObjectState::Gone | PodObjectState::Finished);
         let inside = pods.iter().filter(is_on_node).count() as u64;
@@ -458,7 +439,7 @@ impl Placement {
     }
 
     /// Returns the kinds of cluster event that may make a workload's pods schedulable.
-    pub fn requeue_events(&self, workload: WorkloadId) -> UnschedulableReasons {
+    pub(crate) fn requeue_events(&self, workload: WorkloadId) -> UnschedulableReasons {
         let always = UnschedulableReasons::ROOM.and(UnschedulableReasons::NODE);
         if self.templates[workload.index()].has_required_topology_rules() {
             always.and(UnschedulableReasons::PODS)

@@ -39,8 +39,6 @@ pub struct PotentialVictim {
     pub priority: i32,
     /// The pod's start time.
     pub since: SimTime,
-    /// The pod's resource requests.
-    pub takes: ResourceAmounts,
     /// Whether evicting the pod would violate its disruption budget.
     pub violates: bool,
 }
@@ -111,18 +109,6 @@ impl PreemptionSearch {
     /// Returns whether the search can stop: it has enough candidates, and at least one violates no disruption budget.
     pub fn is_over(&self) -> bool {
         self.candidate_count >= self.required_candidates && self.non_violating_count > 0
-    }
-
-    /// Evaluates a node as a candidate, checking only the preemptor's resource `requests`. `pods` are the node's
-    /// lower-priority pods, and are sorted in place.
-    pub fn evaluate_node_by_resources(
-        &mut self,
-        node: NodeId,
-        free: ResourceAmounts,
-        requests: ResourceAmounts,
-        pods: &mut [PotentialVictim],
-    ) {
-        self.evaluate_node(node, pods, &mut ResourceOnlyDryRun { free, requests });
     }
 
     /// Evaluates a node as a candidate. `pods` are the node's lower-priority pods, and are sorted in place. Every pod
@@ -200,23 +186,6 @@ pub(crate) trait DryRun {
     fn fits(&self) -> bool;
 }
 
-struct ResourceOnlyDryRun {
-    free: ResourceAmounts,
-    requests: ResourceAmounts,
-}
-
-impl DryRun for ResourceOnlyDryRun {
-    fn add_or_remove_pod(&mut self, victim: &PotentialVictim, delta: i32) {
-        for (free, request) in self.free.iter_mut().zip(victim.takes) {
-            *free -= request * i64::from(delta);
-        }
-    }
-
-    fn fits(&self) -> bool {
-        covers(self.free, self.requests)
-    }
-}
-
 /// Returns whether `free` covers every nonzero amount in `requests`.
 #[inline]
 pub fn covers(free: ResourceAmounts, requests: ResourceAmounts) -> bool {
@@ -228,15 +197,37 @@ mod tests {
     use super::*;
     use sim_kernel::SimDuration;
 
-    fn potential_victim(pod: u32, priority: i32, since: u64, milli_cpu: i64) -> PotentialVictim {
+    /// A full node on which only CPU counts. Its pods are alike.
+    struct FullNode {
+        milli_cpu_of_pod: i64,
+        lacking_milli_cpu: i64,
+    }
+
+    impl DryRun for FullNode {
+        fn add_or_remove_pod(&mut self, _: &PotentialVictim, delta: i32) {
+            self.lacking_milli_cpu += self.milli_cpu_of_pod * i64::from(delta);
+        }
+
+        fn fits(&self) -> bool {
+            self.lacking_milli_cpu <= 0
+        }
+    }
+
+    fn potential_victim(pod: u32, priority: i32, since: u64) -> PotentialVictim {
         let since = SimTime::ZERO + SimDuration::from_secs(since);
-        PotentialVictim { pod: PodId(pod), priority, since, takes: [milli_cpu, 0, 0, 1], violates: false }
+        PotentialVictim { pod: PodId(pod), priority, since, violates: false }
+    }
+
+    /// The pods of a node share its 2,700m of CPU.
+    fn evaluate(search: &mut PreemptionSearch, node: NodeId, pods: &mut [PotentialVictim], requests: i64) {
+        let milli_cpu_of_pod = 2_700 / pods.len().max(1) as i64;
+        search.evaluate_node(node, pods, &mut FullNode { milli_cpu_of_pod, lacking_milli_cpu: requests });
     }
 
     fn best_node_and_victims(nodes: Vec<Vec<PotentialVictim>>, requests: i64) -> Option<(u32, Vec<u32>)> {
         let mut search = PreemptionSearch::over(nodes.len());
         for (node, mut pods) in (0..).map(NodeId).zip(nodes) {
-            search.evaluate_node_by_resources(node, [0; 4], [requests, 0, 0, 1], &mut pods);
+            evaluate(&mut search, node, &mut pods, requests);
         }
         let best = search.best()?;
         Some((best.node.0, best.victims.iter().map(|pod| pod.0).collect()))
@@ -244,7 +235,7 @@ mod tests {
 
     #[test]
     fn only_necessary_victims_are_evicted() {
-        let pods = vec![potential_victim(0, 5, 0, 900), potential_victim(1, 1, 0, 900), potential_victim(2, 1, 9, 900)];
+        let pods = vec![potential_victim(0, 5, 0), potential_victim(1, 1, 0), potential_victim(2, 1, 9)];
         assert_eq!(best_node_and_victims(vec![pods.clone()], 1_000), Some((0, vec![1, 2])), "the least important");
         assert_eq!(
             best_node_and_victims(vec![pods.clone()], 900),
@@ -257,7 +248,7 @@ mod tests {
 
     #[test]
     fn candidates_are_ranked_by_violations_priority_and_age() {
-        let one = |priority, since| vec![potential_victim(0, priority, since, 500)];
+        let one = |priority, since| vec![potential_victim(0, priority, since)];
         let mut violating = one(1, 0);
         violating[0].violates = true;
         assert_eq!(
@@ -270,9 +261,9 @@ mod tests {
             Some(1),
             "then the highest victim priority"
         );
-        let two = vec![potential_victim(0, 3, 0, 250), potential_victim(1, 1, 0, 250)];
+        let two = vec![potential_victim(0, 3, 0), potential_victim(1, 1, 0)];
         assert_eq!(
-            best_node_and_victims(vec![two, one(3, 0)], 500).map(|best_node| best_node.0),
+            best_node_and_victims(vec![two, one(3, 0)], 2_700).map(|best_node| best_node.0),
             Some(1),
             "then the sum of priorities"
         );
@@ -287,8 +278,8 @@ mod tests {
     fn search_continues_past_ten_percent_of_nodes_until_a_candidate_violates_no_budget() {
         let mut search = PreemptionSearch::over(5_000);
         let try_node = |search: &mut PreemptionSearch, violates| {
-            let mut pods = [PotentialVictim { violates, ..potential_victim(0, 1, 0, 500) }];
-            search.evaluate_node_by_resources(NodeId(0), [0; 4], [500, 0, 0, 1], &mut pods);
+            let mut pods = [PotentialVictim { violates, ..potential_victim(0, 1, 0) }];
+            evaluate(search, NodeId(0), &mut pods, 500);
         };
         (0..600).for_each(|_| try_node(&mut search, true));
         assert!(!search.is_over());

@@ -20,21 +20,21 @@ pub struct UnschedulableReasons(pub u8);
 
 impl UnschedulableReasons {
     /// The nodes have insufficient resources. The removal of a pod from a node can resolve this.
-    pub const ROOM: UnschedulableReasons = UnschedulableReasons(1);
+    pub(crate) const ROOM: UnschedulableReasons = UnschedulableReasons(1);
     /// No node is eligible. A node that becomes schedulable can resolve this.
-    pub const NODE: UnschedulableReasons = UnschedulableReasons(2);
+    pub(crate) const NODE: UnschedulableReasons = UnschedulableReasons(2);
     /// Pod affinity or topology spread is not satisfied. Adding or removing other pods can resolve this.
-    pub const PODS: UnschedulableReasons = UnschedulableReasons(4);
+    pub(crate) const PODS: UnschedulableReasons = UnschedulableReasons(4);
     /// The number of possible combinations of the three reasons.
     const COMBINATIONS: usize = 8;
 
     /// Returns the union of two sets of reasons.
-    pub const fn and(self, other: UnschedulableReasons) -> UnschedulableReasons {
+    pub(crate) const fn and(self, other: UnschedulableReasons) -> UnschedulableReasons {
         UnschedulableReasons(self.0 | other.0)
     }
 
     /// Returns whether two sets have a reason in common.
-    pub const fn intersects(self, other: UnschedulableReasons) -> bool {
+    pub(crate) const fn intersects(self, other: UnschedulableReasons) -> bool {
         self.0 & other.0 != 0
     }
 }
@@ -249,11 +249,6 @@ impl SchedulerQueue {
             true => self.gated.insert(pod),
             false => self.gated.remove(&pod),
         };
-    }
-
-    /// Returns the number of gated pods.
-    pub fn gated(&self) -> u64 {
-        self.gated.len() as u64
     }
 
     /// Returns the number of pods that are unschedulable or in backoff.

@@ -42,16 +42,8 @@ impl Change {
         )
     }
 
-    /// Whether the change makes pods or nodes use memory beyond the pods' requests.
-    pub fn takes_memory(&self) -> bool {
-        match self {
-            Change::Disturbance { what, .. } => what.takes_memory(),
-            other => matches!(other, Change::LeakMemory { .. }),
-        }
-    }
-
     /// Whether an administrator applies the change through the Kubernetes API.
-    pub fn is_a_write(&self) -> bool {
+    pub(crate) fn is_a_write(&self) -> bool {
         matches!(
             self,
             Change::ScaleDeployment { .. }
@@ -109,18 +101,6 @@ impl Change {
         }
     }
 
-    /// Returns the affected zone if the change is a fault of a whole zone, or of the nodes in one zone.
-    pub fn zone(&self) -> Option<ZoneId> {
-        match self {
-            Change::ZonePowerLoss { zone, .. }
-            | Change::NodeLoss { zone, .. }
-            | Change::ZoneImpairment { zone, .. }
-            | Change::ZoneCut { zone, .. } => Some(*zone),
-            Change::Disturbance { what: ChaosFault::Stop(nodes), .. } => nodes.zone,
-            _ => None,
-        }
-    }
-
     /// Returns the change with zones `a` and `b` swapped.
     pub fn exchanged(mut self, a: ZoneId, b: ZoneId) -> Change {
         match self.zone_mut() {
@@ -129,12 +109,6 @@ impl Change {
             _ => {}
         }
         self
-    }
-
-    /// Returns the zone that the change is limited to, if any. Unlike [`Change::zone`], this also covers NAT gateway
-    /// failures, capacity shortages and similar changes.
-    pub fn limited_to(&self) -> Option<ZoneId> {
-        self.clone().zone_mut().copied()
     }
 
     pub(crate) fn zone_mut(&mut self) -> Option<&mut ZoneId> {
@@ -161,7 +135,7 @@ impl Change {
     }
 
     /// Whether this is a fault rather than a planned change.
-    pub fn is_fault(&self) -> bool {
+    pub(crate) fn is_fault(&self) -> bool {
         match self {
             Change::EtcdStorage { what, .. } => what.is_fault(),
             Change::ZonePowerLoss { .. }
@@ -211,7 +185,7 @@ impl Change {
     }
 
     /// Returns the details of a [`Change::EtcdStorage`], or `None` for any other change.
-    pub fn storage(&self) -> Option<&StorageChange> {
+    pub(crate) fn storage(&self) -> Option<&StorageChange> {
         match self {
             Change::EtcdStorage { what, .. } => Some(what),
             _ => None,

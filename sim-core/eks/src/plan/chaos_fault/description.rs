@@ -8,7 +8,7 @@ use sim_kernel::SimDuration;
 
 impl ChaosFault {
     /// Describes the fault for reports.
-    pub fn describe(self, plan: &Plan) -> String {
+    pub(crate) fn describe(self, plan: &Plan) -> String {
         let (are, s) =
             if self.victims().is_some_and(FaultTargets::is_single_target) { ("is", "s") } else { ("are", "") };
         match self {

@@ -58,7 +58,8 @@ pub struct NodeSecurity {
 
 impl NodeSecurity {
     /// Returns eksctl's defaults.
-    pub fn new(managed: bool) -> Self {
+    #[cfg(test)]
+    pub(crate) fn new(managed: bool) -> Self {
         NodeSecurity { managed, attached: Vec::new(), with_shared: true, with_local: true, ssh: Vec::new() }
     }
 }
@@ -97,7 +98,8 @@ impl VpcLayout {
 
 impl Peer {
     /// Returns the peer `0.0.0.0/0`, which matches every IPv4 address.
-    pub fn everywhere() -> Self {
+    #[cfg(test)]
+    pub(crate) fn everywhere() -> Self {
         Peer::Cidr(all_ipv4_addresses())
     }
 }
@@ -115,7 +117,7 @@ fn all_ipv6_addresses() -> IpNet {
 impl Network {
     /// Returns a subnet's CIDR block. For IPv6, this is a /64 within the VPC's /56. The simulator takes that /56 from
     /// the range reserved for documentation (RFC 3849).
-    pub fn subnet_range(&self, subnet: usize, family: Family) -> IpNet {
+    pub(crate) fn subnet_range(&self, subnet: usize, family: Family) -> IpNet {
         const VPC: u128 = 0x2001_0db8_0000_5600 << 64;
         match family {
             Family::IPv4 => IpNet::V4(self.subnets[subnet].cidr),
@@ -128,7 +130,7 @@ impl Network {
 
     /// Converts a host's IPv4 address to `family`. The IPv6 address is the subnet's prefix with the IPv4 address as its
     /// low bits.
-    pub fn address_in(&self, subnet: usize, address: IpAddr, family: Family) -> IpAddr {
+    pub(crate) fn address_in(&self, subnet: usize, address: IpAddr, family: Family) -> IpAddr {
         match (self.subnet_range(subnet, family), address) {
             (IpNet::V6(range), IpAddr::V4(ipv4)) => {
                 IpAddr::V6((u128::from(range.network()) | u128::from(u32::from(ipv4))).into())
@@ -260,7 +262,8 @@ impl Network {
     }
 
     /// Creates eksctl's default security groups for a node group. `ssh` allows SSH from anywhere.
-    pub fn add_default_node_security_groups(&mut self, name: &str, managed: bool, ssh: bool) -> Vec<usize> {
+    #[cfg(test)]
+    pub(crate) fn add_default_node_security_groups(&mut self, name: &str, managed: bool, ssh: bool) -> Vec<usize> {
         let ssh = if ssh { vec![Peer::everywhere()] } else { Vec::new() };
         self.secure_nodes(name, &NodeSecurity { ssh, ..NodeSecurity::new(managed) })
     }

@@ -27,7 +27,7 @@ pub enum TrafficFault {
 
 impl TrafficFault {
     /// Describes the fault for reports.
-    pub fn describe(&self, plan: &Plan) -> String {
+    pub(crate) fn describe(&self, plan: &Plan) -> String {
         let percent = |fraction: f64| (fraction * 1e4).round() / 100.0;
         match *self {
             Self::ControllerDown => "load balancer targets cannot be registered or deregistered".to_owned(),

@@ -42,7 +42,7 @@ pub enum ServiceFailure {
 
 impl ServiceFailure {
     /// Returns the workload or dependency in which this failure originates.
-    pub fn root(self) -> usize {
+    pub(crate) fn root(self) -> usize {
         match self {
             ServiceFailure::Own(root) | ServiceFailure::Needs { root, .. } => root,
         }

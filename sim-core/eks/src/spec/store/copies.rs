@@ -2,7 +2,7 @@
 
 use super::{StoreFailure, StoreMember};
 use crate::objects::{CopyPlacement, Replication};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// Returns `TooFewCopies` if some shard lacks the copies that a write needs. `holders` are the pods that hold data.
 pub(super) fn shortfall(replication: Replication, holders: &[&StoreMember]) -> Option<StoreFailure> {

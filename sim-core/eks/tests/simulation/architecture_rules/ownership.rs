@@ -316,9 +316,6 @@ fn no_method_that_changes_state_is_named_like_a_question() {
     let mut questions = Vec::new();
     for folder in ["..", "../../scenarios", "../../reports/src", "../../src"] {
         for (path, code) in read_source_files(folder) {
-            if path.iter().any(|part| part == "compat" || part == "compat.rs") {
-                continue;
-            }
             for method in methods_in(&as_plain_code(&code)).into_iter().filter(|method| method.takes_mut_self) {
                 if QUESTION_WORDS.split(' ').any(|word| method.name.split('_').next() == Some(word)) {
                     questions.push(format!("{}: {}", path.display(), method.name));

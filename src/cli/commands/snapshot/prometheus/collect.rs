@@ -6,18 +6,17 @@
 
 use super::client::{Client, QueryError};
 use super::coverage::{DataCoverage, step_for_window};
-use super::fetch;
 use super::output_file::{PrometheusSnapshot, QueryRecord, Window};
 use super::query::{EvaluationMode, Query};
 use super::request_metrics::{self, RequestMetric, RequestMetricSource, RequestQueryBuilder};
 use super::selector::Selector;
 use super::time_grid::{SeriesTable, TimeGrid};
 use super::workload_metrics::{self, WorkloadQueryBuilder};
-use super::{discovery, downsample};
+use super::{discovery, downsample, fetch};
 use crate::cli::commands::snapshot::print_note;
 use crate::cli::exit::Failure;
 use crate::cli::terminal;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The minimum range of a PromQL `rate`, in scrape intervals. With four intervals, the rate still has enough samples if
 /// one scrape is missed. Grafana's `$__rate_interval` uses the same factor.

@@ -5,7 +5,7 @@
 
 use crate::cli::exit::Failure;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::path::Path;
 use ureq::http::{HeaderName, HeaderValue, Uri, header};
 

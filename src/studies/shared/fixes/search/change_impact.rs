@@ -5,7 +5,7 @@ use crate::studies::shared::fixes::goals::MIN_IMPROVEMENT;
 use crate::studies::shared::fixes::hypotheses::Hypothesis;
 use crate::studies::shared::fixes::modified_cluster::ClusterRunResults;
 use crate::studies::shared::remedies::{Effort, Proposal};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// A change counts as harmful if it increases an objective's gap (its distance from being met) by more than this. A
 /// smaller increase may be sampling noise.

@@ -13,16 +13,16 @@ use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::Layout;
 use crate::studies::shared::remedies::Proposal;
 use crate::studies::shared::root_cause::RootCause;
+use reports::answer::{Answer, Entry};
 use reports::diagnosis::{Diagnosis, Part, Subject};
-use reports::internal::answer::{
-    Action, Answer, Entry, Label, Place, Problem, ShortAnswer, Topic, capitalized_unless_a_name, format_grouped_names,
-};
-use reports::internal::audit::Harm;
+use reports::results::audit::Harm;
+use reports::results::sentence_format::capitalized_unless_a_name;
+use reports::results::short_answer::{Action, Place, Problem, ShortAnswer, Topic, format_grouped_names};
+use reports::results::study_result::label::Label;
 use reports::{Question, Report};
-use sim_eks::internal::HarmKind;
-use sim_eks::record::{LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT};
+use sim_eks::record::{HarmKind, LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT};
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 
 /// The most names that a problem lists.

@@ -4,7 +4,7 @@ use super::Search;
 use crate::studies::shared::fixes::goals::{MIN_GAP_REDUCTION, MIN_IMPROVEMENT};
 use crate::studies::shared::fixes::modified_cluster::{ClusterRunResults, ModifiedCluster};
 use crate::studies::shared::remedies::Proposal;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use sim_study::StudyError;
 
 /// A safety margin for dropping a change. The change is kept if the cluster would otherwise use more than this fraction

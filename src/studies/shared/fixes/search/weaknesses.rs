@@ -15,11 +15,10 @@ use crate::studies::shared::naming::{Disruption, Layout, name_by_configuration};
 use crate::studies::shared::remedies::has_node_drains;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Subject;
-use sim_eks::internal::HarmKind;
-use sim_eks::record::DetailedRecord;
+use sim_eks::record::{DetailedRecord, HarmKind};
 use sim_eks::spec::ServiceGraph;
 use sim_eks::{Model, ModelRun};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use sim_study::{RunCache, StudyError, recorded};
 use std::sync::Arc;
 
@@ -192,7 +191,7 @@ impl Search<'_> {
         let layout = Layout {
             model: &model,
             graph: &ServiceGraph::of(&model),
-            fitting_groups: &sim_eks::fitting_groups(&model),
+            fitting_groups: &sim_eks::preflight::fitting_groups(&model),
         };
         let runs: Vec<_> = placements.iter().flat_map(|it| zones.iter().map(|zone| (*it, *zone))).collect();
         let seen = self.runner.parallel_map(&runs, |&(replication, zone)| {

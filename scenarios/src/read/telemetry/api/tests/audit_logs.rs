@@ -1,7 +1,8 @@
 //! Tests the rates that audit logs give, and what they must not reveal.
 
 use super::*;
-use flate2::{Compression, write::GzEncoder};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use std::io::Write;
 
 /// Returns a minute of requests.
@@ -73,7 +74,7 @@ fn gzip_members_and_byte_order_marks_do_not_change_the_import() {
     let members = [gzip(&lines(&events[..30])), gzip(&lines(&events[30..]))].concat();
     let utf16 = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let requests = |bytes: &[u8]| {
-        crate::load_model_at_rest(&import(&[bytes]).unwrap(), &[], None).unwrap().objects.api_load.requests.clone()
+        crate::load_at_rest(&import(&[bytes]).unwrap(), &[], None).unwrap().objects.api_load.requests.clone()
     };
     let expected = requests(text.as_bytes());
     assert_eq!(expected.len(), 2);

@@ -1,9 +1,9 @@
 //! Tests the simulated requests that measured ones become.
 
 use super::*;
-use sim_eks::internal::REPLAYING_PROCESSES;
 use sim_eks::objects::ApiRequests;
 use sim_eks::plan::WorkloadCall;
+use sim_eks::preflight::REPLAYING_PROCESSES;
 
 fn replayed<'m>(model: &'m Model, call: WorkloadCall, resource: &str) -> Vec<&'m ApiRequests> {
     let requests = model.objects.api_load.requests.iter();

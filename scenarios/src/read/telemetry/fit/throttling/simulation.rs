@@ -4,8 +4,7 @@ use super::AvailableCpu;
 use crate::read::telemetry::fit::graph::{Graph, Node, NodeId};
 use crate::read::telemetry::fit::network_round_trip_seconds;
 use sim_eks::objects::CpuQuota;
-use sim_kernel::internal::SortedMap;
-use sim_kernel::{Distribution, Draw, RunKey, SimDuration, SimTime, StreamId};
+use sim_kernel::{Distribution, Draw, RunKey, SimDuration, SimTime, SortedMap, StreamId};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 

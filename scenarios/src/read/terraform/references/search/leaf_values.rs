@@ -6,7 +6,7 @@ use super::{
 };
 use crate::read::terraform::resources::{ResourceMode, value_at};
 use serde_json::Value;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 impl<'c> ReferenceSearch<'_, 'c> {
     /// Resolves a reference to a `resource` or `data` block. Returns the block's instances if they are the kind of

@@ -57,8 +57,8 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
 pub(super) use annotations::ALB_ANNOTATION_PREFIX;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::SortedMap;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::SortedMap;
 
 /// The controller that manages a load balancer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

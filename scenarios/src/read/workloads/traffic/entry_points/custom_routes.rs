@@ -24,8 +24,8 @@ use super::{Cluster, matches_kind_and_group, other_proxies};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 const TRAEFIK_GROUPS: &[&str] = &["traefik.io", "traefik.containo.us"];
 

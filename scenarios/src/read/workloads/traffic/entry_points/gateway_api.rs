@@ -12,8 +12,7 @@ use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::read::workloads::selectors::Labels;
 use crate::tables::tree::Line;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SimDuration, SortedMap, SortedSet};
 
 /// The label that Gateway API implementations put on the pods that they create for a Gateway.
 pub(super) const GATEWAY_NAME_LABEL: &str = "gateway.networking.k8s.io/gateway-name";

@@ -18,7 +18,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::{self, Node};
 use serde_json::{Map, Value, json};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The namespace in which Envoy Gateway runs all proxies by default.
 const ENVOY_NAMESPACE: &str = "envoy-gateway-system";

@@ -8,7 +8,7 @@ use super::{Cluster, Controllers, aws, other_proxies};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 const CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
 /// With one of these annotations, ingress-nginx answers for an Ingress itself.

@@ -43,8 +43,8 @@ use config::ControlPlanes;
 pub use config::trim_istio_config;
 use objects::{Destination, DestinationRule, RouteRule, VirtualService};
 pub(super) use objects::{IstioObjects, service_of_host};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_kernel::internal::SortedSet;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
+use sim_kernel::SortedSet;
 
 const SIDECAR_CONTAINER_NAME: &str = "istio-proxy";
 

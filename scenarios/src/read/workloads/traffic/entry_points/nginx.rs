@@ -25,10 +25,9 @@ use super::settings::{PROXY_TIMEOUT_MAX, RETRIES_MAX, ScenarioKeys, Settings, Se
 use super::{Cluster, ClusterWorkload};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::tables::diagnostics::Diagnostics;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedMap;
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::duration_text::parse_compact_duration;
+use sim_kernel::{SimDuration, SortedMap};
 
 /// The default of `--controller-class`.
 pub(super) const DEFAULT_CONTROLLER_CLASS: &str = "k8s.io/ingress-nginx";

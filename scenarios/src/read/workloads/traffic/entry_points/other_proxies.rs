@@ -7,7 +7,7 @@ use super::settings::ScenarioKeys;
 use super::{Cluster, ClusterWorkload, NamespacedName};
 use crate::known::known_software::strip_image_tag;
 use crate::tables::diagnostics::Diagnostics;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 struct KnownProxy {
     product_name: &'static str,

@@ -11,7 +11,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use sim_eks::objects::{Defect, DefectKind, Severity};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
 
 /// The maximum weight of a route's backend in a scenario.

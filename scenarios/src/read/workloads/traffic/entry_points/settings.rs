@@ -7,11 +7,10 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::quoted;
 use crate::text::yaml::{self, Value};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::duration_text::parse_compact_duration;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::duration_text::parse_compact_duration;
+use sim_kernel::{SimDuration, SortedMap, SortedSet};
 use std::ops::RangeInclusive;
 use std::path::Path;
 

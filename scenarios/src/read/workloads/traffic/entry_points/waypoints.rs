@@ -9,7 +9,7 @@ use crate::read::workloads::selectors::Labels;
 use crate::tables::account::Fate;
 use crate::tables::table_builder::Table;
 use sim_eks::objects::Severity;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 const WAYPOINT_LABEL: &str = "istio.io/use-waypoint";
 

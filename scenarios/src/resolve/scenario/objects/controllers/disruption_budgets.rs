@@ -5,8 +5,7 @@ use crate::resolve::scenario::cluster::string_map_of;
 use crate::resolve::scenario::objects::{WorkloadTable, read_pod_selector};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{DrainSignal, PodDisruptionBudget, PodSelector};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, DrainSignal, PodDisruptionBudget, PodSelector};
 use sim_eks::plan::DisruptionBudget;
 use sim_eks::spec::Spec;
 

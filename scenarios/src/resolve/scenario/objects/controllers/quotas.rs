@@ -4,8 +4,7 @@ use super::{join_truncated, namespaced_tables};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{QuotaResource, QuotaScope, ResourceQuota};
+use sim_eks::objects::{Diagnostic, DiagnosticKind, QuotaResource, QuotaScope, ResourceQuota};
 use sim_eks::plan::{SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL};
 
 const QUOTAS_KEY: &str = "resource_quotas";

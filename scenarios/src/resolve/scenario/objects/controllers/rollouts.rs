@@ -4,8 +4,9 @@ use super::{join_truncated, parse_count_or_percentage, read_count_or_percentage}
 use crate::resolve::scenario::objects::WorkloadTable;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::objects::{ConcurrencyPolicy, CronJob, ProgressiveDelivery, Rollout, RolloutStep, UpdateStrategy};
+use sim_eks::objects::{
+    ConcurrencyPolicy, CronJob, Diagnostic, DiagnosticKind, ProgressiveDelivery, Rollout, RolloutStep, UpdateStrategy,
+};
 use sim_eks::plan::Amount;
 use sim_eks::quantity::show_duration;
 use sim_eks::spec::{Spec, StepSpec};

@@ -6,12 +6,11 @@ use crate::resolve::scenario::wall_clock::WallClock;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{DisruptionReason, NodeBudget};
+use sim_eks::objects::{DiagnosticKind, DisruptionReason, NodeBudget};
 use sim_eks::plan::Amount;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimTime;
-use sim_kernel::internal::duration_text::parse_compact_duration;
+use sim_kernel::duration_text::parse_compact_duration;
 use std::ops::Range;
 
 /// Returns the disruption budgets of the NodePool `name`. For each budget with a schedule, adds a note that says when

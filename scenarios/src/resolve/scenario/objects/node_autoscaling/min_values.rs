@@ -4,9 +4,8 @@ use super::warning_at_key;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::{INSTANCE_MEMORY_LABEL, canonical_label, instance_label, is_instance_label};
-use sim_kernel::internal::SortedSet;
+use sim_eks::objects::{DiagnosticKind, INSTANCE_MEMORY_LABEL, canonical_label, instance_label, is_instance_label};
+use sim_kernel::SortedSet;
 use std::collections::BTreeMap;
 
 /// The capacity type label, for which `minValues` is not simulated. Karpenter counts all capacity types in which an

@@ -20,8 +20,7 @@ use crate::resolve::scenario::cluster::parse_taint;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::objects::StartupTaint;
+use sim_eks::objects::{DiagnosticKind, StartupTaint};
 use sim_eks::plan::{DaemonSet, Taint, Toleration};
 
 /// The keys of well-known startup taints, each with the default name of the DaemonSet that removes it.

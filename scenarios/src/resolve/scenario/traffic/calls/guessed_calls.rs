@@ -13,9 +13,10 @@ use crate::resolve::scenario::traffic::note_assumption;
 use crate::resolve::scenario::traffic::target_directory::TargetDirectory;
 use crate::tables::fields::Errors;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::list_format::{ListStyle, short_list};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::Source;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The maximum number of guessed calls in one call chain. It is half of `DEPTH_MAX`, which leaves the other half for
 /// calls that are not guessed.

@@ -4,7 +4,7 @@
 use super::DeclaredCall;
 use crate::resolve::scenario::traffic::values::{read_u32, reject};
 use crate::tables::fields::Errors;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 /// The sort key of a call. Calls with equal keys run in parallel.
 ///

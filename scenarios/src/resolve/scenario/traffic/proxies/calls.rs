@@ -4,7 +4,7 @@ use super::{Backend, DeclaredProxy, MeshPolicy, PathResolver};
 use crate::resolve::scenario::traffic::calls::DeclaredCall;
 use sim_eks::objects::{Alternative, CallSettings, ProxyPolicy};
 use sim_eks::plan::traffic::{Call, ClientPolicy, Reuse};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The name of the `one_of` group that holds a gateway's routes. Each request takes exactly one route of the group,
 /// chosen among the routes that apply to the request's traffic source.

@@ -6,7 +6,7 @@ use super::paths::RequestPath;
 use crate::resolve::scenario::traffic::load_balancer_zones;
 use sim_eks::Model;
 use sim_eks::plan::traffic::LoadBalancer;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 impl<'a> PathResolver<'a, '_> {
     /// Records the paths to `services`, each of which is a list of workloads. Returns a name for each path, the

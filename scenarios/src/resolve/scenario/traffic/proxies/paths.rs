@@ -7,9 +7,9 @@ use crate::resolve::scenario::traffic::values::{optional_str, reject};
 use crate::resolve::scenario::traffic::{note_assumption, tables};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::LoadBalancer;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The maximum number of backends that are listed by name in the description of a request path.
 const MAX_LISTED_BACKENDS: usize = 3;

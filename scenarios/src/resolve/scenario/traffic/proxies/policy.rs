@@ -7,8 +7,7 @@ use crate::resolve::scenario::traffic::values::{
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use sim_eks::objects::{OutlierDetection, ProxyPolicy, RetryOn};
 use sim_eks::plan::traffic::Algorithm;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimDuration};
 
 /// The values of `retry_on`, each with its retry conditions.
 const RETRY_CONDITIONS: [(&str, &[RetryOn]); 8] = [

@@ -7,7 +7,7 @@ use crate::text::source::table::{
     summarize_name_list,
 };
 use crate::text::typed_quantity::Rate;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use std::borrow::Cow;
 
 /// The preferred names of the time column. If several columns have one of these names, the leftmost column is used.

@@ -3,11 +3,10 @@
 use super::units::Unit;
 use crate::text::problem::truncated_input;
 use crate::text::source::table::{FileNote, Table};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 use sim_eks::plan::traffic::Demand;
 use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::{CompactSort, SimDuration};
 
 /// An interval between two rows is a gap if it is longer than the median interval times this factor.
 const GAP_THRESHOLD_FACTOR: f64 = 2.5;

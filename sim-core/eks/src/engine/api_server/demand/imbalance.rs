@@ -3,7 +3,7 @@
 
 use super::{ControlPlaneDemand, REPLAYING_CLIENT, RequestStream};
 use crate::model::Model;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The standard normal quantile of 1 - 0.1 / n, for n servers from 1 to 12.
 const DEVIATIONS: [f64; 12] = [1.28, 1.64, 1.83, 1.96, 2.05, 2.13, 2.19, 2.24, 2.29, 2.33, 2.36, 2.39];

@@ -10,7 +10,7 @@ pub struct Hand {
 
 impl Hand {
     /// The maximum number of queues that can be assigned to one flow.
-    pub const MOST: usize = 16;
+    pub(crate) const MOST: usize = 16;
 
     /// Returns the indices of the queues in the hand.
     pub fn cards(&self) -> &[u16] {
@@ -24,7 +24,7 @@ pub(super) fn effective_hand_size(deck: u64, size: u64) -> usize {
     size.min(deck).min(Hand::MOST as u64) as usize
 }
 
-/// Picks `size` distinct queues, at most [`Hand::MOST`], out of `deck` queues for the flow with this `hash`.
+/// Picks `size` distinct queues, at most `Hand::MOST`, out of `deck` queues for the flow with this `hash`.
 ///
 /// The hash is read as a mixed-radix number with one digit per picked queue, so all selections are equally likely. For
 /// the same hash, the result for a smaller `size` is a prefix of the result for a larger one.

@@ -86,13 +86,8 @@ impl World {
         let origin = connection.origin;
         let server_generation = self.api.servers[server.index()].generation();
         let node_generation = self.cluster.nodes[node.index()].generation();
-        let (stream_slot, generation) = self.clients.exec_streams.open(
-            client,
-            origin,
-            address,
-            (server, server_generation),
-            (node, node_generation),
-        );
+        let (stream_slot, generation) =
+            self.clients.exec_streams.open(origin, address, (server, server_generation), (node, node_generation));
         let ApiOp::Exec(command) = op else { unreachable!("only exec opens streams") };
         let exec = &self.model.parameters.exec;
         let duration =

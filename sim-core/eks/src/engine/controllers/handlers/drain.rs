@@ -19,8 +19,7 @@ use crate::plan::Change;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
-use sim_kernel::internal::SortedSet;
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{SimTime, SortedSet, StreamId};
 
 const RETRY_JITTER_STREAM: StreamId = StreamId::new("drain/retry");
 

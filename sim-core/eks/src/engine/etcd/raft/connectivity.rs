@@ -438,6 +438,7 @@ impl Raft {
     }
 
     /// Returns a member's applied index. A serializable read on that member sees the entries up to this index.
+    #[cfg(test)]
     pub(in crate::engine::etcd) fn applied_index<G: RaftEnvironment>(
         &self,
         now: SimTime,

@@ -4,7 +4,7 @@
 //! only in the usage of their requests, it grows about linearly with that usage, so the two extremes give the others.
 
 use super::fair_share::CgroupTree;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 
 /// The most pods of one kind whose allocations are all computed. The value is an assumption.
 const MAX_PODS_WITHOUT_INTERPOLATION: usize = 8;

@@ -17,8 +17,7 @@ use crate::objects::pod_wait_thresholds::{BLOCKED_AFTER, PROGRESS_DEADLINE};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, StrandedPods, StrandingReason, Weight};
 use crate::spec::Spec;
-use sim_kernel::SimTime;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimTime, SortedMap};
 
 impl World {
     /// Returns the pods that are stranded at `end`, ordered by workload.

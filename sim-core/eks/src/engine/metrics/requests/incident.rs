@@ -5,10 +5,8 @@ use super::log::RequestWindow;
 use crate::model::Model;
 use crate::objects::measurement_times::{FINE_WINDOW, HARMLESS_STEP_DURATION};
 use crate::spec::Spec;
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
-use sim_study::internal::LatencyRecorder;
-use sim_study::{LatencyHistogram, Metric};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
+use sim_study::{LatencyHistogram, LatencyRecorder, Metric};
 use std::ops::Range;
 
 /// The metrics that say how long a planned change takes.

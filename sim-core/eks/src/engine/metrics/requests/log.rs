@@ -5,8 +5,7 @@ use super::share_served;
 use crate::measures::requests::Requester;
 use crate::objects::measurement_times::{FINE_PERIOD, FINE_WINDOW};
 use sim_kernel::{SimDuration, SimTime};
-use sim_study::internal::LatencyRecorder;
-use sim_study::{LatencyHistogram, Series, Unit};
+use sim_study::{LatencyHistogram, LatencyRecorder, Series, Unit};
 use sim_traffic::Counts;
 use std::ops::Range;
 

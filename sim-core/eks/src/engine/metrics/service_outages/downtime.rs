@@ -11,8 +11,7 @@ use crate::objects::measurement_times::WAIT_FOR_REPAIR_MIN;
 use crate::objects::{Dependency, ServiceLimits};
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
 use crate::spec::{MemberState, ServiceFailure, ServiceGraph, StoreFailure};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{CompactSort, SimDuration, SimTime};
 use std::ops::Range;
 
 /// The maximum number of probably affected services that are listed for one service.

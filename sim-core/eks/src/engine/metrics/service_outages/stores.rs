@@ -6,8 +6,7 @@ use crate::ids::PodId;
 use crate::model::Model;
 use crate::objects::{Failover, FailoverTrigger};
 use crate::spec::{Spec, StoreMember, StoreSpec, StoreState, StoreStatus};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{RunKey, SimTime, StreamId};
+use sim_kernel::{CompactSort, RunKey, SimTime, StreamId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

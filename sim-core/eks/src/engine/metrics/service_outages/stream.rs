@@ -10,8 +10,7 @@ use crate::engine::metrics::traffic::windows_overlapping;
 use crate::objects::SyntheticTraffic;
 use crate::plan::traffic::{Demand, Source};
 use sim_kernel::{SimDuration, SimTime};
-use sim_study::LatencyHistogram;
-use sim_study::internal::LatencyRecorder;
+use sim_study::{LatencyHistogram, LatencyRecorder};
 use std::collections::BTreeSet;
 use std::ops::Range;
 

@@ -9,7 +9,7 @@ use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::TemplateNo
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods};
 use crate::engine::scheduler::framework::{FirstFitCursor, NodeList};
 use crate::ids::NodeId;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// The estimated result of scaling up one node group.
 #[derive(Clone, Debug)]

@@ -17,8 +17,7 @@ use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods, count_pods};
 use crate::engine::scheduler::framework::{NodeList, PodKey};
 use crate::ids::{GroupId, NodeId, WorkloadId};
-use sim_kernel::internal::CompactSort;
-use sim_kernel::{Draw, SimTime};
+use sim_kernel::{CompactSort, Draw, SimTime};
 use std::cmp::Reverse;
 
 /// The default of `--max-nodes-per-scaleup`.

@@ -1,15 +1,13 @@
 //! The Cluster Autoscaler's state, and the timing of its scans.
 
 use crate::cause::Cause;
-use crate::engine::node_autoscaling::cluster_autoscaler::group_state;
-use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{GroupGrowth, Readiness};
+use crate::engine::node_autoscaling::cluster_autoscaler::group_state::GroupGrowth;
 use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::TemplateNode;
 use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::{Phase, ScaleDown};
 use crate::engine::node_autoscaling::cluster_autoscaler::scan_loop::ScanLoop;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::ids::{GroupId, NodeId};
 use crate::model::Model;
-use crate::parameters::ClusterAutoscalerParameters;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The first Kubernetes minor version in which the Cluster Autoscaler defaults to `--frequent-loops-enabled`.
@@ -101,31 +99,6 @@ impl ClusterAutoscaler {
         if model.autoscaler.is_some() && cause.is_some() {
             self.scale_in.story = cause;
         }
-    }
-}
-
-/// Convenience methods that wrap [`GroupGrowth`] and take node counts as numbers.
-impl ClusterAutoscaler {
-    /// Returns whether the number of `unready` nodes is acceptable. See [`group_state::is_healthy`].
-    pub fn is_healthy(parameters: &ClusterAutoscalerParameters, nodes: u32, unready: u32) -> bool {
-        group_state::is_healthy(parameters, nodes, unready)
-    }
-
-    /// Returns whether a group is not in backoff.
-    pub fn may_grow(&self, now: SimTime, group: GroupId) -> bool {
-        !self.groups[group.index()].is_in_backoff(now)
-    }
-
-    /// Returns whether a group's pending scale-up has timed out, and starts the group's backoff if so. `upcoming` is
-    /// the number of requested nodes that have not arrived.
-    pub fn update_scale_up_request(
-        &mut self,
-        now: SimTime,
-        group: GroupId,
-        upcoming: u32,
-        parameters: &ClusterAutoscalerParameters,
-    ) -> bool {
-        self.groups[group.index()].update_scale_up_request(now, &Readiness::default(), upcoming, parameters)
     }
 }
 

@@ -19,11 +19,6 @@ use std::collections::BTreeMap;
 /// The minimum score that the `Balanced` policy accepts. Upstream defines it as 1/k with k = 2.
 pub const BALANCED_THRESHOLD: f64 = 0.5;
 
-/// Returns the cost of evicting a pod: 1 at priority 0, and between 0 and 10 in general.
-pub fn eviction_cost(priority: i32) -> f64 {
-    eviction_cost_with_deletion_cost(priority, 0)
-}
-
 /// Returns the cost of evicting a pod (upstream: `EvictionCost`). `deletion_cost` is the value of the pod's
 /// `controller.kubernetes.io/pod-deletion-cost` annotation.
 pub(super) fn eviction_cost_with_deletion_cost(priority: i32, deletion_cost: i32) -> f64 {
@@ -41,8 +36,12 @@ pub struct NodeCosts {
 
 impl NodeCosts {
     /// Returns the costs of a node whose pods have these priorities.
+    #[cfg(test)]
     pub fn of(price: f64, priorities: impl Iterator<Item = i32>) -> Self {
-        NodeCosts::with_eviction_costs(price, priorities.map(eviction_cost).sum())
+        NodeCosts::with_eviction_costs(
+            price,
+            priorities.map(|priority| eviction_cost_with_deletion_cost(priority, 0)).sum(),
+        )
     }
 
     /// Returns the costs of a node whose pods' eviction costs add up to `eviction_costs`.
@@ -255,7 +254,10 @@ mod tests {
 
     #[test]
     fn eviction_cost_grows_with_priority() {
-        assert_eq!([0, 1 << 25, 2_000_000_000, i32::MIN].map(eviction_cost), [1.0, 2.0, 10.0, 0.0]);
+        assert_eq!(
+            [0, 1 << 25, 2_000_000_000, i32::MIN].map(|priority| eviction_cost_with_deletion_cost(priority, 0)),
+            [1.0, 2.0, 10.0, 0.0]
+        );
         assert_eq!(NodeCosts::of(f64::INFINITY, [0, 0].into_iter()), NodeCosts { price: 0.0, disruption: 3.0 });
     }
 

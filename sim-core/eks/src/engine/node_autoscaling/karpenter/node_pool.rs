@@ -8,7 +8,7 @@ use crate::ids::{GroupId, OfferingId};
 use crate::model::Model;
 use crate::objects::ZONE_LABEL;
 use crate::plan::{Offering, TaintEffect, ZoneId};
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 use std::borrow::Cow;
 use std::sync::OnceLock;
 

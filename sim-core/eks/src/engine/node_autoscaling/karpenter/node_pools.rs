@@ -7,7 +7,7 @@ use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
 use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
 use crate::engine::scheduler::framework::{NewNodesId, NodeRequirements, Placement};
 use crate::ids::{GroupId, OfferingId};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 

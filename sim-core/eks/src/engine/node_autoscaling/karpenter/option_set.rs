@@ -3,7 +3,7 @@
 //! A NodePool has thousands of launch options, and each simulated pod rules some of them out. So every condition that a
 //! pod can impose is precomputed as a bit set, and applying it is an intersection.
 
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 
 /// A set of indices into the launch options of one NodePool.
 pub(super) type OptionSet = fixedbitset::FixedBitSet;

@@ -2,7 +2,6 @@
 //! being launched or removed.
 
 use crate::cause::Cause;
-use crate::compat::bin_packing::Disruption;
 use crate::engine::node_autoscaling::karpenter::consolidation::{
     ConsolidationState, PodEventTracker, RejectedConsolidations,
 };
@@ -11,7 +10,7 @@ use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
 use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
 use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
 use crate::engine::node_autoscaling::karpenter::unavailable_options::UnavailableOptions;
-use crate::ids::{NodeId, OfferingId};
+use crate::ids::NodeId;
 use crate::objects::SCHEDULING_TIMEOUT;
 use crate::parameters::KarpenterParameters;
 use crate::plan::ZoneId;
@@ -68,12 +67,8 @@ pub struct Karpenter {
     /// Whether another provisioning run is scheduled for the pods that are still unschedulable.
     pub looks_again: bool,
     pub(super) unavailable_options: UnavailableOptions,
-    /// The state of the compatibility methods `is_refused` and `may_ask`. It is empty in a run.
-    pub(crate) refused_offerings: Vec<(OfferingId, ZoneId, SimTime)>,
     /// The launched nodes that have not registered yet, with their launch times.
     pub launched: Vec<(SimTime, NodeId)>,
-    /// Always `None`. The field exists only for API compatibility.
-    pub disruption: Option<Disruption>,
     /// The consolidation command that is waiting for validation.
     pub(super) pending_consolidation: Option<ConsolidationCommand>,
     /// The NodePools, in the order in which they are tried.
@@ -101,8 +96,6 @@ pub struct Karpenter {
     pub restless: Vec<NodeId>,
     /// The consolidations that the `Balanced` policy rejected.
     pub refused: RejectedConsolidations,
-    /// Always empty. The field exists only for API compatibility.
-    pub prices: Vec<f64>,
     /// The number of placeholder pods of each capacity buffer.
     pub buffers: Vec<u32>,
     /// The nodes that hold the placeholder pods of capacity buffers.
@@ -267,6 +260,7 @@ impl Karpenter {
     }
 
     /// Returns the time until a node expires.
+    #[cfg(test)]
     pub fn time_until_expiration(&self, now: SimTime, node: NodeId) -> SimDuration {
         let end = self.expirations.iter().find(|(known, _)| *known == node).map(|(_, at)| *at);
         end.map_or(SimDuration::ZERO, |end| end.saturating_since(now))
@@ -310,7 +304,6 @@ impl Karpenter {
     /// Drops the expired entries of the unavailable offerings cache.
     pub fn drop_expired_unavailable_offerings(&mut self, now: SimTime) {
         self.unavailable_options.drop_expired(now);
-        self.refused_offerings.retain(|(.., until)| now < *until);
     }
 }
 
@@ -365,17 +358,5 @@ mod tests {
             karpenter.take_impaired_nodes(at(now), threshold, |node, generation| (node, generation) == (NodeId(3), 1))
         };
         assert_eq!([failed(179), failed(180), failed(240)], [vec![], vec![NodeId(3)], vec![]]);
-    }
-
-    #[test]
-    fn unavailable_offering_is_skipped_in_its_zone_until_the_entry_expires() {
-        let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let mut karpenter = Karpenter::default();
-        karpenter.is_refused(OfferingId(1), ZoneId(0), at(180));
-        assert!(!karpenter.may_ask(at(179), OfferingId(1), ZoneId(0)));
-        assert!(
-            karpenter.may_ask(at(179), OfferingId(1), ZoneId(1))
-                && karpenter.may_ask(at(180), OfferingId(1), ZoneId(0))
-        );
     }
 }

@@ -23,7 +23,7 @@ use super::pod_templates::{CompiledTemplate, SpreadConstraint, TopologyKey, Topo
 use super::selector_counts::SelectorCounts;
 use super::{Placement, PodKey, SystemTaints};
 use crate::engine::scheduler::preemption::{ResourceAmounts, covers};
-use crate::ids::{NodeId, OfferingId, WorkloadId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::plan::ZoneId;
 use std::collections::BTreeMap;
 
@@ -320,15 +320,10 @@ impl Placement {
     }
 
     /// Returns whether a node's labels and taints allow a workload's pods, regardless of the node's condition.
-    pub fn matches_labels_and_taints(&self, workload: WorkloadId, node: NodeId) -> bool {
+    pub(crate) fn matches_labels_and_taints(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         self.class_allows(template, self.nodes[node.index()].class)
             && !self.has_untolerated_taint(template, node.index())
-    }
-
-    /// Returns whether the labels and taints of an offering's new nodes in a zone allow a workload's pods.
-    pub fn matches_new_node_labels_and_taints(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> bool {
-        self.class_allows(&self.templates[workload.index()], self.classes.class_of_new_node(offering, zone))
     }
 
     pub(super) fn class_allows(&self, template: &CompiledTemplate, class: u32) -> bool {

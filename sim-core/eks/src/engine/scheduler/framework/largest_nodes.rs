@@ -2,7 +2,7 @@
 
 use super::{EmptyNode, NewNodesId, Placement};
 use crate::model::Model;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::sync::Arc;
 
 /// For each node group, its empty new nodes, except those for which another node with the same labels and taints has at

@@ -10,7 +10,7 @@ use crate::ids::OfferingId;
 use crate::model::Model;
 use crate::objects::{self, HOSTNAME_LABEL, ZONE_LABEL, canonical_label};
 use crate::plan::{NodeRequirement, OS_LABEL, Taint, TaintEffect, Toleration, ZoneId};
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 

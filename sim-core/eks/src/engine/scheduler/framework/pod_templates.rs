@@ -10,7 +10,7 @@ use crate::model::Model;
 use crate::objects::{HOSTNAME_LABEL, LabelIndex, PodSelector, TopologySpread, ZONE_LABEL};
 use crate::plan::{NodeRequirement, Operator, WorkloadKind};
 use crate::spec::{PodMatcher, Spec, SpreadSpec, WorkloadSpec};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

@@ -180,12 +180,12 @@ impl Placement {
     }
 
     /// Like [`Placement::search`], for a pod whose volume may pin it to a zone.
-    pub fn search_in(&mut self, workload: WorkloadId, volume_zone: Option<ZoneId>) -> SearchResult {
+    pub(crate) fn search_in(&mut self, workload: WorkloadId, volume_zone: Option<ZoneId>) -> SearchResult {
         self.select_node(self.newest_pod_key(workload), volume_zone, 0)
     }
 
     /// Filters the one node that a DaemonSet's pod may run on.
-    pub fn search_on(&self, workload: WorkloadId, node: NodeId) -> SearchResult {
+    pub(crate) fn search_on(&self, workload: WorkloadId, node: NodeId) -> SearchResult {
         let passes = self.passes_filters(self.newest_pod_key(workload), None, node);
         SearchResult { node: passes.then_some(node), filtered: 1, scored: 0 }
     }

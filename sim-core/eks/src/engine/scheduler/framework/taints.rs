@@ -3,7 +3,7 @@
 use super::pod_templates::CompiledTemplate;
 use super::{Placement, is_tolerated};
 use crate::engine::cluster::node::{Node, Ready};
-use crate::ids::{NodeId, WorkloadId};
+use crate::ids::NodeId;
 use crate::plan::{Taint, TaintEffect, Toleration};
 
 const DISK_PRESSURE: &str = "node.kubernetes.io/disk-pressure";
@@ -76,7 +76,7 @@ impl Placement {
     }
 
     /// Returns whether a node is Ready and not cordoned.
-    pub fn is_schedulable(&self, node: NodeId) -> bool {
+    pub(crate) fn is_schedulable(&self, node: NodeId) -> bool {
         !self.nodes[node.index()].taints.intersects(SystemTaints::UNSCHEDULABLE)
     }
 
@@ -99,7 +99,7 @@ impl Placement {
     }
 
     /// Adds or removes the memory pressure taint.
-    pub fn set_memory_pressure_taint(&mut self, node: NodeId, has_pressure: bool) {
+    pub(crate) fn set_memory_pressure_taint(&mut self, node: NodeId, has_pressure: bool) {
         let taints = &mut self.nodes[node.index()].taints;
         let pressure = SystemTaints::MEMORY_PRESSURE;
         *taints = if has_pressure { taints.with(pressure) } else { taints.without(pressure) };
@@ -127,15 +127,6 @@ impl Placement {
     /// Returns whether a taint was added to a node during the run, and is still there.
     pub(crate) fn has_taint(&self, node: NodeId, taint: &Taint) -> bool {
         self.added_taints.get(&node.index()).is_some_and(|taints| taints.contains(taint))
-    }
-
-    /// Returns whether a `NoExecute` taint added during the run will evict a workload's pods, immediately or after a
-    /// timeout.
-    pub fn has_evicting_taint(&self, workload: WorkloadId, node: NodeId) -> bool {
-        let template = &self.templates[workload.index()];
-        let tolerations = &self.classes.constraint_results[template.constraints_index].tolerations
-            [..template.permanent_toleration_count];
-        self.untolerated_taint_effects(tolerations, node.index()).any(|effect| effect == TaintEffect::NoExecute)
     }
 
     /// Returns whether a taint added during the run keeps a pod off a node.

@@ -7,7 +7,7 @@ use crate::ids::NodeId;
 use crate::objects::{DisruptionScope, InstanceZone};
 use crate::plan::ZoneId;
 use sim_kernel::SimTime;
-use sim_traffic::internal::{DisruptedSubnet, SubnetMember};
+use sim_traffic::{DisruptedSubnet, SubnetMember};
 
 impl World {
     /// Reports the network ACLs of all hosts, after a fault has replaced or restored an ACL.

@@ -13,8 +13,8 @@ use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The fields of `healthCheckConfig`, in the order of [`INGRESS_HEALTH_CHECK_ANNOTATIONS`].
 const HEALTH_CHECK_FIELDS: [&str; 4] =

@@ -11,7 +11,7 @@ use super::annotations::{
 use super::zones::read_subnet_list;
 use super::{BalancerController, Controllers, NamespacedName, TargetGroup, report_unmodelled_target_group_weights};
 use crate::read::workloads::field_cursor::FieldCursor;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 /// The `spec.controller` of an IngressClass that the AWS Load Balancer Controller serves.
 const ALB_CONTROLLER_NAME: &str = "ingress.k8s.aws/alb";
@@ -167,7 +167,7 @@ fn check_exclusive_annotations(annotations: &Settings, overrides: &Settings, pat
         if paths.group_settings.entry((group.clone(), name)).or_insert(value.clone()) != value {
             let text = format!("its Ingresses differ in the annotation {name}, so the controller updates none of them");
             paths.notes.warn(
-                sim_eks::internal::DiagnosticKind::RouteNotAccepted,
+                sim_eks::objects::DiagnosticKind::RouteNotAccepted,
                 *line,
                 format!("IngressGroup {group}"),
                 text,

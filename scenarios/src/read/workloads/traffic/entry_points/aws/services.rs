@@ -17,7 +17,7 @@ use crate::read::workloads::selectors::Labels;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::problem::quoted;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 const SERVICE_TYPES: [&str; 4] = ["ClusterIP", "NodePort", "LoadBalancer", "ExternalName"];
 const AUTO_MODE_LOAD_BALANCER_CLASS: &str = "eks.amazonaws.com/nlb";

@@ -7,7 +7,7 @@ use super::{BalancerController, Controllers, NamespacedName, TargetGroup};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::SortedSet;
 
 #[derive(Debug)]
 pub(super) struct TargetGroupBinding {

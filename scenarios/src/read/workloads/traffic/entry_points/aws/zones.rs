@@ -30,7 +30,7 @@ use crate::read::REDACTED;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::{SortedMap, SortedSet};
 
 /// The annotations that list one item for each subnet. The controller rejects a list of another length.
 const PER_SUBNET_SETTINGS: [&str; 4] = ["subnets", "eip-allocations", "private-ipv4-addresses", "ipv6-addresses"];

@@ -1,7 +1,7 @@
 //! Attaches routes to the listeners of their Gateways. Source: the Gateway API's `ParentReference`, `AllowedRoutes`,
 //! `Listener.hostname` and `ReferenceGrant`. A field that is absent matches, because a snapshot may have dropped it.
 
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::DiagnosticKind;
 
 use super::{Cluster, Gateway, NamespacedName, Objects, Route, qualified_name, resolve_reference};
 use crate::read::references::{nodes_at, text_at};

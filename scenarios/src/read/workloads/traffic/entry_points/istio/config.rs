@@ -12,8 +12,8 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, ReadStatus, Redaction, Value};
 use serde_json::Value as Json;
-use sim_eks::internal::DiagnosticKind;
-use sim_kernel::internal::CompactSort;
+use sim_eks::objects::DiagnosticKind;
+use sim_kernel::CompactSort;
 
 const REVISION_LABEL: &str = "istio.io/rev";
 const DEFAULT_ROOT_NAMESPACE: &str = "istio-system";

@@ -8,7 +8,7 @@ use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::read::workloads::selectors::Labels;
 use crate::tables::tree::Line;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::{CompactSort, SortedMap};
 
 #[derive(Debug, Default)]
 pub(in crate::read::workloads::traffic::entry_points) struct IstioObjects {

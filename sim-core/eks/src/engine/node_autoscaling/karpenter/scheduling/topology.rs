@@ -15,7 +15,7 @@ use crate::engine::scheduler::framework::{
     Placement, PodKey, PodRequirements, RejectionScope, SpreadConstraint, TopologyKey, TopologyRule,
 };
 use crate::ids::NodeId;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::SortedMap;
 use std::ops::RangeInclusive;
 
 /// The pod counts per topology domain for the NodeClaims of a simulation. Pods on existing nodes are counted in the

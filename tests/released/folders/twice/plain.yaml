@@ -1,4 +1,0 @@
-apiVersion: v1
-kind: Service
-metadata: {name: db, namespace: shop}
-spec: {ports: [{port: 5432}]}
