@@ -37,9 +37,7 @@ jobs:
         run: cargo build --release --locked
 
       - name: Run the tests, the slow tests and the long sweeps
-        env:
-          EKSSIM_PROGRAM: ${{ github.workspace }}/target/release/ekssim
-        run: cargo test --workspace --locked --no-fail-fast -- --include-ignored --skip long_runs
+        run: cargo test --workspace --release --locked --no-fail-fast -- --include-ignored --skip long_runs
 
       # Each commit tries other clusters. A failure prints its seed, which belongs in tests/generated/failing_seeds.txt.
       - name: Run the swarm on the kept seeds and on new ones
