@@ -669,9 +669,10 @@ CHECKS = {
 }
 
 
-def call(program: Path, directory: Path, command: str) -> str:
+def call(program: Path, directory: Path, command: str, needs_page: bool = False) -> str:
     words = [str(program), *command.split()]
-    done = subprocess.run(words, cwd=directory, capture_output=True, text=True, check=False)
+    variables = {name: it for name, it in os.environ.items() if not (needs_page and name == "EKSSIM_NO_PAGE")}
+    done = subprocess.run(words, cwd=directory, env=variables, capture_output=True, text=True, check=False)
     if done.returncode not in (0, 99):
         raise RuntimeError(f"{command}: {done.stderr}")
     return done.stdout
@@ -702,7 +703,7 @@ def simulate(program: Path, directory: Path, tiers: int, command: str) -> str:
         path.write_text(design)
         (directory / "worse.toml").write_text(design.replace("\nreplicas = 6\n", "\nreplicas = 1\n"))
     runs = "" if command.startswith("headroom") else "--replications 2"
-    return call(program, directory, f"{command} {runs} --threads 1 --brief --out out")
+    return call(program, directory, f"{command} {runs} --threads 1 --brief --out out", needs_page=True)
 
 
 def read_output(program: Path, directory: Path, screen: str) -> Output:

@@ -1,7 +1,8 @@
 """Checks that a named architecture is one cluster in every command (rules 8 and 16): `compare`, `size`, `benchmark` and
 `run` with the printed settings agree on its workloads, nodes and price.
 
-A seed draws a cluster with one kind of compute, and tries every name on it.
+A seed draws a cluster with one kind of compute, and tries every name on it. `--quick` tries only its own kind and the
+next one.
 """
 
 import json
@@ -10,6 +11,7 @@ import re
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 import cases
@@ -52,7 +54,8 @@ class Commands:
         self.program, self.directory = program, directory
 
     def result(self, command: str, sets: list[str]) -> Object:
-        words = f"{command} -f prod.toml --replications 1 --quiet --out out".split() + [f"--set={it}" for it in sets]
+        words = f"{command} -f prod.toml --replications 1 --threads 1 --quiet --out out".split()
+        words += [f"--set={it}" for it in sets]
         done = subprocess.run([self.program, *words], cwd=self.directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             sys.exit(f"{words}: {done.stderr}")
@@ -72,17 +75,18 @@ def kept(plan: Object) -> object:
     return plan["cluster"]["region"], plan["cluster"]["version"], workloads
 
 
-def check(program: Path, seed: int) -> list[str]:
+def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
     (text, own), problems = cluster(seed), []
+    names = [KINDS[it % len(KINDS)] for it in (seed, seed + 1)] if is_quick else NAMES
     with tempfile.TemporaryDirectory() as directory:
         (Path(directory) / "prod.toml").write_text(text)
         commands = Commands(program, Path(directory))
-        compared = commands.result("compare zone-outage --try " + " --try ".join(NAMES), [])
-        benchmark = commands.result("benchmark " + " ".join(NAMES), [])
+        compared = commands.result("compare zone-outage --try " + " --try ".join(names), [])
+        benchmark = commands.result("benchmark " + " ".join(names), [])
         rows, columns = {it["name"]: it for it in compared["rows"]}, [it["name"] for it in benchmark["columns"]]
         settings = {it["name"]: it.get("set") for it in benchmark["architectures"]}
         today = commands.run([])[1]
-        for alternative in (it for it in compared["architectures"] if it["name"] in NAMES):
+        for alternative in (it for it in compared["architectures"] if it["name"] in names):
             name, sets = alternative["name"], alternative.get("set")
             if sets is None:
                 problems += [] if name == "spot" and "fargate" in own else [f"{name}: {alternative['why_not']}"]
@@ -111,4 +115,4 @@ def check(program: Path, seed: int) -> list[str]:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check))
+    sys.exit(cases.main(__doc__, KINDS, check, quick_check=partial(check, is_quick=True)))

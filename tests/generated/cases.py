@@ -13,18 +13,26 @@ def main(
     kinds: list[str],
     check: Callable[[Path, int], list[str]],
     check_directory: Callable[[Path, Path], list[str]] | None = None,
+    quick_check: Callable[[Path, int], list[str]] | None = None,
 ) -> int:
-    """Prints the problems that `check` finds for each seed, and returns the exit code. Seeds take `kinds` in turn."""
+    """Prints the problems that `check` finds for each seed, and returns the exit code. Seeds take `kinds` in turn.
+
+    With `--quick`, `quick_check` takes the place of `check`. It checks less of the same case.
+    """
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("program", type=Path, help="the ekssim to test")
     parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
     parser.add_argument("--count", type=int, default=len(kinds), help="the number of cases (default: one per kind)")
     add_replay_options(parser)
+    if quick_check:
+        parser.add_argument("--quick", action="store_true", help="check less of each case, as described above")
     if check_directory:
         parser.add_argument("directories", type=Path, nargs="*", help="further clusters to check")
     arguments = parser.parse_intermixed_args()
     if not arguments.program.is_file():
         parser.error(f"no such program: {arguments.program}")
+    if quick_check and arguments.quick:
+        check = quick_check
     counts: Counter[str] = Counter()
 
     def report(outcome: str, name: str, problems: list[str]) -> None:

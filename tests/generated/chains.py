@@ -1,6 +1,7 @@
 """Follows `Next` from every study, and checks that each chain ends within ten steps, without a repeat (rule 9).
 
 Patches are applied on the way. An end is an edit that is spelled out, an acceptance that passes, or nothing to do.
+`--quick` starts only from `audit`, `advise`, `headroom`, `size` and `diff`.
 """
 
 import random
@@ -11,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 import cases
@@ -33,7 +35,9 @@ STUDIES = [
     "availability",
     "calibrate steady-state api.availability=100% --set duration=5m",
 ]
-OTHER_STARTS = ["benchmark in", "diff in worse --scenario zone-outage"]
+DIFF = "diff in worse --scenario zone-outage"
+STARTS = [*(f"{study} -f in" for study in STUDIES), "benchmark in", DIFF]
+QUICK_STARTS = ["audit -f in", "advise zone-outage -f in", "headroom -f in", "size -f in", DIFF]
 # The steps are tested, and not the statistics, so few runs are enough.
 FEW_RUNS = {"headroom": [], "benchmark": ["--replications", "1"], "availability": ["--replications", "1"]}
 # The sentences that leave an edit to the user, and those that promise a further step without giving it.
@@ -123,7 +127,7 @@ class Chains:
                 return "a MET leads to a failure"
 
 
-def check_directory(program: Path, cluster: Path) -> list[str]:
+def check_directory(program: Path, cluster: Path, starts: list[str] = STARTS) -> list[str]:
     problems = []
     with tempfile.TemporaryDirectory() as name:
         chains = Chains(program, Path(name))
@@ -136,14 +140,14 @@ def check_directory(program: Path, cluster: Path) -> list[str]:
                     shutil.copyfile(path, Path(name, side, "-".join(parts)))
         for path in Path(name, "worse").glob("*.yaml"):
             path.write_text(re.sub(r"\breplicas: [2-9]\b", "replicas: 1", path.read_text(), count=1))
-        for start in [*(f"{study} -f in" for study in STUDIES), *OTHER_STARTS]:
+        for start in starts:
             chain = [f"ekssim {start}"]
             if problem := chains.follow(chain):
                 problems.append(f"{problem}: {' -> '.join(chain)}")
     return problems
 
 
-def check(program: Path, seed: int) -> list[str]:
+def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
     kind = KINDS[seed % len(KINDS)]
     with tempfile.TemporaryDirectory() as name:
         patches.write_cluster(Path(name), "well built" if kind == "no fix" else kind, random.Random(seed))
@@ -152,8 +156,8 @@ def check(program: Path, seed: int) -> list[str]:
             k8s.container_of(store)["image"] = "postgres:16"
             Path(name, "db.yaml").write_text(patches.to_yaml([store, k8s.service("db")]))
             Path(name, "team.toml").write_text('[service_limits]\nother = "3m"\n')
-        return check_directory(program, Path(name))
+        return check_directory(program, Path(name), QUICK_STARTS if is_quick else STARTS)
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check, check_directory))
+    sys.exit(cases.main(__doc__, KINDS, check, check_directory, quick_check=partial(check, is_quick=True)))

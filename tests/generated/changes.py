@@ -92,7 +92,7 @@ def write_sides(seed: int, directory: Path) -> None:
 def check(program: Path, seed: int) -> list[str]:
     with tempfile.TemporaryDirectory() as scratch:
         write_sides(seed, Path(scratch))
-        command = [str(program), "diff", "old.yaml", "new.yaml", "--format", "json", "--quiet"]
+        command = [str(program), "diff", "old.yaml", "new.yaml", "--threads", "1", "--format", "json", "--quiet"]
         narrow, full = (
             json.loads(subprocess.run(command + more, cwd=scratch, stdout=subprocess.PIPE, check=False).stdout)
             for more in ([], ["--exhaustive"])

@@ -3,7 +3,8 @@
 on a platform that lacks what it needs.
 
 A seed draws a well-built cluster, and gives it one need. The platforms that lack each need are written down here, from AWS's
-documentation, so the check does not rely on the program's own description.
+documentation, so the check does not rely on the program's own description. `--quick` gives `benchmark` one run of
+each scenario instead of two.
 """
 
 import json
@@ -12,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import cases
@@ -85,9 +87,9 @@ class Program:
         files = [f"-f={it.name}" for it in sorted(self.folder.glob("input.*"))]
         return subprocess.run([self.path, *words, *files], cwd=self.folder, capture_output=True, text=True, check=False)
 
-    def ask(self, *words: str) -> Object:
+    def ask(self, *words: str, runs: int = 2) -> Object:
         """Returns nothing if the program refuses the question."""
-        done = self.call([*words, "--replications=2", "--quiet", "--out=out"])
+        done = self.call([*words, f"--replications={runs}", "--threads=1", "--quiet", "--out=out"])
         if done.returncode == 2:
             return {}
         if done.returncode not in (0, 99):
@@ -100,13 +102,13 @@ def sets_of(result: Object, name: str) -> list[str]:
     return next((it["set"] for it in result.get("architectures", []) if it["name"] == name), [])
 
 
-def recommendations(program: Program) -> list[tuple[str, list[str]]]:
+def recommendations(program: Program, benchmark_runs: int) -> list[tuple[str, list[str]]]:
     """Returns each study that recommends something, with the settings of that."""
     found = []
     compared = program.ask("compare", "zone-outage", *[f"--try={it}" for it in NAMES])
     if compared.get("recommended"):
         found.append(("compare", sets_of(compared, compared["recommended"])))
-    benchmark = program.ask("benchmark", *NAMES, "--suite=requests")
+    benchmark = program.ask("benchmark", *NAMES, "--suite=requests", runs=benchmark_runs)
     if benchmark and not benchmark["choice"].get("misses"):
         found.append(("benchmark", sets_of(benchmark, benchmark["choice"]["architecture"])))
     sized = program.ask("size", "zone-outage")
@@ -133,14 +135,14 @@ def problems_of(program: Program, kind: str, sets: list[str]) -> list[str]:
     return problems
 
 
-def check(path: Path, seed: int) -> list[str]:
+def check(path: Path, seed: int, is_quick: bool = False) -> list[str]:
     kind = KINDS[seed % len(KINDS)]
     with tempfile.TemporaryDirectory() as temporary:
         program = Program(path, Path(temporary))
         (program.folder / "input.yaml").write_text(objects.to_yaml(cluster(kind, random.Random(seed))))
         if kind == "latency":
             (program.folder / "input.toml").write_text(LATENCY)
-        found = recommendations(program)
+        found = recommendations(program, 1 if is_quick else 2)
         studies = {study for study, _ in found}
         problems = [f"{it} recommends nothing for a well-built cluster" for it in {"compare", "size"} - studies]
         for study, sets in found:
@@ -149,4 +151,4 @@ def check(path: Path, seed: int) -> list[str]:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check))
+    sys.exit(cases.main(__doc__, KINDS, check, quick_check=partial(check, is_quick=True)))

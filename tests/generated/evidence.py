@@ -6,6 +6,8 @@ Each case checks that its cluster is MET, changes one thing, and then expects:
 - start: pods that run in the dump give no MISSED, even if the model has no addresses for them.
 - peak: a further scrape or audit log never lowers the use of the API servers.
 - assumption: without a replica count or a node group's maximum, the verdict is MET or OPEN.
+
+`--quick` runs each incident of an audit only twice.
 """
 
 import json
@@ -15,6 +17,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import cases
@@ -59,6 +62,7 @@ class Cluster:
 @dataclass(frozen=True)
 class Program:
     path: Path
+    is_quick: bool
 
     def result(self, cluster: Cluster, command: list[str]) -> Object:
         with tempfile.TemporaryDirectory() as directory:
@@ -66,7 +70,9 @@ class Program:
             for name, text in cluster.files().items():
                 Path(directory, name).write_text(text)
                 inputs += ["-f", name]
-            arguments = [str(self.path), *command, *inputs, "--out", "out", "--quiet"]
+            arguments = [str(self.path), *command, *inputs, "--threads", "1", "--out", "out", "--quiet"]
+            if self.is_quick and command[0] == "audit":
+                arguments += ["--replications", "2"]
             done = subprocess.run(arguments, cwd=directory, capture_output=True, text=True, check=False)
             if done.returncode not in (0, 99):
                 return {"verdict": f"exit code {done.returncode}: {done.stderr}"}
@@ -213,11 +219,11 @@ CHECKS: list[Callable[[Program, Cluster], list[str]]] = [
 ]
 
 
-def check(path: Path, seed: int) -> list[str]:
-    program = Program(path)
+def check(path: Path, seed: int, is_quick: bool = False) -> list[str]:
+    program = Program(path, is_quick)
     healthy = [f"the healthy twin: {it}" for it in program.expect(Cluster(seed), {"met"}, COMMANDS)]
     return healthy + CHECKS[seed % len(CHECKS)](program, Cluster(seed))
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, [it.__name__ for it in CHECKS], check))
+    sys.exit(cases.main(__doc__, [it.__name__ for it in CHECKS], check, quick_check=partial(check, is_quick=True)))

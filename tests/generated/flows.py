@@ -1,6 +1,7 @@
 """Removes each route, security group rule and VPC endpoint of a cluster in turn.
 
 The audit is not MET exactly when a needed flow closes. `check` and `paths` agree, and the printed rule restores it.
+`--quick` runs each incident once instead of twice.
 """
 
 import json
@@ -8,6 +9,7 @@ import random
 import re
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 import cases
@@ -132,11 +134,14 @@ def printed_parts(text: str, removed: Part) -> list[Part]:
     return [("endpoint", service) for service in re.findall(r"VPC endpoint for (\S+)", text)]
 
 
-def check(program: Path, seed: int) -> list[str]:
+def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
     mode, compute = KINDS[seed % len(KINDS)].split()
     draw, has_fargate, problems = random.Random(seed), compute == "fargate", list[str]()
     port = draw.choice(["80", "3000"])
-    parts, audit = parts_of(mode, has_fargate, port, draw), f"audit --no-fixes --replications 2 {FILES}"
+    parts = parts_of(mode, has_fargate, port, draw)
+    audit = f"audit --no-fixes --replications {1 if is_quick else 2} {FILES}"
+    # Most fixes restore the same network, which is audited once.
+    problems_of_fixed: dict[frozenset[Part], list[str]] = {}
     with tempfile.TemporaryDirectory() as directory:
         place = Place(program, Path(directory))
         place.write("apps.yaml", applications(port))
@@ -153,8 +158,10 @@ def check(program: Path, seed: int) -> list[str]:
                 if removed[3 if len(removed) > 2 and removed[2] != "-1" else 1] not in shown:
                     found.append("paths does not show it")
                 rest += [part for it in defects for part in printed_parts(it["text"], removed)]
-                place.write("aws.yaml", k8s.to_yaml(aws_output(rest, mode, has_fargate)))
-                found += [f"after the printed fix, {it}" for it in place.expect(audit, "met")]
+                if (fixed := frozenset(rest)) not in problems_of_fixed:
+                    place.write("aws.yaml", k8s.to_yaml(aws_output(rest, mode, has_fargate)))
+                    problems_of_fixed[fixed] = place.expect(audit, "met")
+                found += [f"after the printed fix, {it}" for it in problems_of_fixed[fixed]]
             problems += [f"without {removed}: {it}" for it in found]
         if has_fargate:
             # Without the launch template, nothing shows whether the nodes have the cluster security group.
@@ -167,4 +174,4 @@ def check(program: Path, seed: int) -> list[str]:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check))
+    sys.exit(cases.main(__doc__, KINDS, check, quick_check=partial(check, is_quick=True)))

@@ -4,6 +4,8 @@ The runs use another seed. One grows the cluster with `incidents/growth`, and on
 The second judges only Pending pods, because a drain that takes a service down is no limit of growth. Nor is
 the pace of its sudden scale-out, so pods that are Pending at its end get more time. Runs leave out the API requests of
 add-ons, which take most of their time and place no pod.
+
+`--quick` does not test the fix, which needs a second search for limits.
 """
 
 import json
@@ -12,6 +14,7 @@ import random
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +24,8 @@ KINDS = ["hpa", "zonal groups", "karpenter", "small subnets", "fixed group"]
 ZONES = "abc"
 OPTIONS = "--sensitivity off --seed 77 --set add_on_load=false"
 RUN = f"--replications 6 {OPTIONS}"
+# Well beyond a limit, one run mostly misses. Fewer than six also get no search for a fix.
+SINGLE_RUN = f"--replications 1 {OPTIONS}"
 # `headroom` stops where one of 24 runs fails, which fewer runs often do not show.
 THOROUGH_RUN = f"--replications 24 {OPTIONS}"
 # For each kind of limit, the causes that a run may give for the harm beyond it.
@@ -115,7 +120,7 @@ def check_growth(program: Path, directory: Path, cluster: Cluster, growth: float
     return problems
 
 
-def check(program: Path, seed: int) -> list[str]:
+def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
     cluster, problems = Cluster(seed), list[str]()
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
@@ -131,7 +136,7 @@ def check(program: Path, seed: int) -> list[str]:
         if first["breaks_at"]:
             harmful = first.get("harms_at") or first["breaks_at"]
             command = f"run incidents/growth --set growth={harmful * 1.25}"
-            beyond = call(program, directory, f"{command} {RUN}")
+            beyond = call(program, directory, f"{command} {SINGLE_RUN if is_quick else RUN}")
             if beyond["verdict"] == "met":
                 beyond = call(program, directory, f"{command} {THOROUGH_RUN}")
             # More nodes that start at once can share a subnet's last addresses better than fewer.
@@ -141,7 +146,7 @@ def check(program: Path, seed: int) -> list[str]:
             is_named = not causes.isdisjoint(CAUSES.get(first["kind"], []))
             if beyond["verdict"] == "met" or not is_named:
                 problems.append(f"beyond {first['name']}, a run is {beyond['verdict']} with {sorted(causes)}")
-        if fix and fix["set"]:
+        if fix and fix["set"] and not is_quick:
             sets = " ".join(f"--set {it}" for it in fix["set"])
             fixed = call(program, directory, f"headroom --traffic-grows {fix['growth']} --seed 77 {sets}")
             # Today's peak is unknown for an HPA without a load, so a growth that is asked for can stay OPEN.
@@ -153,4 +158,4 @@ def check(program: Path, seed: int) -> list[str]:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check))
+    sys.exit(cases.main(__doc__, KINDS, check, quick_check=partial(check, is_quick=True)))

@@ -121,7 +121,7 @@ def answer(program: Path, cluster: Cluster, command: str) -> tuple[Object, str]:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "in.yaml").write_text(k8s.to_yaml(cluster.objects()))
         sets = [f"--set={it}" for it in cluster.sets]
-        arguments = [str(program), *command.split(), *sets, "-f", "in.yaml", "--out", "out", "--brief"]
+        arguments = [str(program), *command.split(), *sets, "-f", "in.yaml", "--threads=1", "--out=out", "--brief"]
         done = subprocess.run(arguments, cwd=directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             raise RuntimeError(f"{command}: {done.stderr}")

@@ -62,6 +62,7 @@ FAULTS: dict[str, tuple[str, list[str]]] = {
     "dns.slow": ('name = "slow"', ['by = "500ms"', 'by = "3s"', 'by = "30s"']),
     "dns.upstream_loss": ('name = "loss"', []),
 }
+OPTIONS = "--replications 5 --sensitivity off --threads 1 --quiet --format json --out out"
 REQUESTERS = ["client.op.{}", "api.{}.admin", "api.{}.kubelet", "traffic.{}"]
 FAILOVERS = {"etcd/elected", "etcd/link", "nlb/unhealthy", "node/not-ready", "pod/probe-failed"}
 # The least difference in a time that counts, in seconds, and that in any figure as a fraction of it.
@@ -81,7 +82,7 @@ def run(program: Path, seed: int, fault: str, minutes: int = 20) -> Result:
     pace, access = draw.choice(["qps = 5", 'rate = "5/s"']), draw.choice(["public", "public-and-private"])
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "in.toml").write_text(SCENARIO.format(minutes=minutes, fault=fault, pace=pace, access=access))
-        options = f"run in.toml --seed {seed} --replications 5 --sensitivity off --quiet --format json --out out"
+        options = f"run in.toml --seed {seed} {OPTIONS}"
         done = subprocess.run([program, *options.split()], cwd=directory, capture_output=True, text=True, check=False)
     if done.returncode not in (0, 99):
         raise RuntimeError(f"{fault}: {done.stderr}")

@@ -13,7 +13,7 @@ import cases
 import objects as k8s
 from repositories import LAYOUTS, Place, Repository, application, draw_repository
 
-AUDIT = "audit repo --no-fixes --replications 1"
+AUDIT = "audit repo --no-fixes --replications 1 --threads 1"
 SOURCE = """
 provider "aws" { region = "eu-west-1" }
 variable "nodes" { default = 3 }

@@ -1,6 +1,6 @@
 """A mutation test of `ekssim diff`. Each mutant changes one resource or attribute of a well-built cluster.
 
-A mutant is harmful if `run az-failure` or `audit` misses something that it does not miss without the change. Every
+A mutant is harmful if `run zone-outage` or `audit` misses something that it does not miss without the change. Every
 harmful mutant must fail `diff`. A mutant is harmless if it is not harmful and only adds capacity or changes a label,
 a tag or an image tag. At most 1 of 100 harmless ones may fail. The others take something away whose loss neither
 study need see, such as a route, so they are only counted.
@@ -214,8 +214,8 @@ class Tester:
         deciding = {weakness["name"] for weakness in audit["audit"]["weaknesses"] if weakness["decides"]}
         findings = [each for each in audit["audit"]["findings"] if each["weakness"] in deciding]
         found = {f"{each['service']} in {each['incidents'][0]}" for each in findings if not each["is_secondary"]}
-        code, _ = self.call(subject, f"run az-failure --sensitivity off -f {file}")
-        return found | ({"az-failure"} if code == MISSED else set())
+        code, _ = self.call(subject, f"run zone-outage --sensitivity off -f {file}")
+        return found | ({"zone-outage"} if code == MISSED else set())
 
     def test(self, mutant: Mutant) -> tuple[str, str, set[str]]:
         """Returns the mutant's class, the verdict of the diff, and what is newly missed."""

@@ -117,7 +117,7 @@ def draw_cluster(needs_volume: bool, draw: random.Random) -> tuple[str, list[str
 def run(program: Path, file: Path) -> tuple[dict[str, Any], dict[str, float]]:
     """Returns the result, and the mean of each metric."""
     with tempfile.TemporaryDirectory() as out:
-        options = ["--replications", "2", "--sensitivity", "off", "--quiet", "--format", "json"]
+        options = ["--replications", "2", "--sensitivity", "off", "--threads", "1", "--quiet", "--format", "json"]
         done = subprocess.run(
             [program, "run", file, *options, "--out", out], capture_output=True, text=True, check=False
         )

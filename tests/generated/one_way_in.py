@@ -51,7 +51,7 @@ class Place:
         return subprocess.run(words, cwd=self.directory, capture_output=True, text=True, check=False)
 
     def stored(self, command: str, file: str = "result.json") -> Object:
-        done = self.call(f"{command} --quiet --out out")
+        done = self.call(f"{command} --threads 1 --quiet --out out")
         if done.returncode not in (0, 99):
             return {"verdict": done.stderr}
         result: Object = json.loads((self.directory / "out" / file).read_text())

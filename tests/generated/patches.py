@@ -1,7 +1,7 @@
 """Checks that each patch of an audit keeps its promise, alone and with the others, and is the same for any seed (rule 9).
 
 Each cluster is well built but for up to three planted weaknesses. Its patches are applied with `git apply`, and the
-changed files are audited with another seed.
+changed files are audited with another seed. `--quick` compares the edits of two seeds instead of five.
 """
 
 import json
@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -22,7 +23,7 @@ from objects import Object
 
 OF_SERVICES = ["single replica", "no preStop", "no room to surge", "no spread", "no budget", "blocking budget"]
 KINDS = [*OF_SERVICES, "public endpoint", "one zone", "karpenter", "well built"]
-SEEDS = 5
+SEEDS, QUICK_SEEDS = 5, 2
 ROUNDS_MAX = 4
 
 
@@ -122,9 +123,9 @@ def check_each_alone(program: Path, directory: Path, result: Any) -> list[str]:
     return problems
 
 
-def check_seeds(program: Path, directory: Path, result: Any) -> list[str]:
+def check_seeds(program: Path, directory: Path, result: Any, seeds: int) -> list[str]:
     edits: dict[str, set[str]] = {}
-    for each in [result, *(audit(program, directory, "--seed", str(seed)) for seed in range(2, SEEDS + 1))]:
+    for each in [result, *(audit(program, directory, "--seed", str(seed)) for seed in range(2, seeds + 1))]:
         for patch in each["patches"]:
             for name in patch["weaknesses"]:
                 edits.setdefault(name, set()).add(" ".join(patch["set"]))
@@ -145,7 +146,7 @@ def check_chain(program: Path, directory: Path, result: Any) -> list[str]:
     return [*problems, "the chain of patches does not end"]
 
 
-def check(program: Path, seed: int) -> list[str]:
+def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
     kind = KINDS[seed % len(KINDS)]
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
@@ -155,10 +156,11 @@ def check(program: Path, seed: int) -> list[str]:
         if kind == "well built":
             return [f"{result['verdict']} with {titles}"] if titles or result["verdict"] != "met" else []
         problems = [f"edits a well-built service: {it}" for it in titles if "sound" in it and kind != "karpenter"]
-        for part in (check_each_alone, check_seeds, check_chain):
-            problems += part(program, directory, result)
+        problems += check_each_alone(program, directory, result)
+        problems += check_seeds(program, directory, result, QUICK_SEEDS if is_quick else SEEDS)
+        problems += check_chain(program, directory, result)
     return problems
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check))
+    sys.exit(cases.main(__doc__, KINDS, check, quick_check=partial(check, is_quick=True)))

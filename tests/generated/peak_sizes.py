@@ -119,7 +119,7 @@ class Program:
 
     def ask(self, design: Design, *words: str) -> dict[str, Any]:
         (self.folder / "design.toml").write_text(design.text())
-        command: list[str | Path] = [self.path, *words, "-f", "design.toml", "--quiet", "--out", "out"]
+        command: list[str | Path] = [self.path, *words, "-f", "design.toml", "--threads=1", "--quiet", "--out", "out"]
         done = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             raise RuntimeError(done.stderr)

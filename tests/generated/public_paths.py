@@ -73,7 +73,7 @@ PATHS: list[Callable[[], PublicPath]] = [through_alb, through_nlb, through_nginx
 def result_of(program: Path, command: list[str], objects: list[Object]) -> Object:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "in.yaml").write_text(k8s.to_yaml(objects))
-        arguments = [str(program), *command, "-f", "in.yaml", "--out", "out", "--quiet"]
+        arguments = [str(program), *command, "-f", "in.yaml", "--threads", "1", "--out", "out", "--quiet"]
         done = subprocess.run(arguments, cwd=directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             return {"verdict": f"exit code {done.returncode}: {done.stderr}"}

@@ -25,7 +25,7 @@ import objects as k8s
 from objects import Object
 
 ACTION = Path(__file__).resolve().parents[2] / ".github/action/run.sh"
-QUICK_DIFF = "--scenario=zone-outage --replications=2"
+QUICK_DIFF = "--scenario=zone-outage --replications=2 --threads=1"
 TIMEOUT_S = 60
 SERVICES = ["web", "cart"]
 ENVIRONMENTS = ["production", "staging"]
@@ -310,7 +310,7 @@ def unrelated_files_change_nothing(place: Place, repository: Repository, is_read
     before = results()
     add_unrelated_files(repository, place.directory / "same")
     problems = [f"unrelated files change {it} to {found}" for it, found in results().items() if found != before[it]]
-    audit = place.verdict(f"audit same {environment} --no-fixes --replications 1")
+    audit = place.verdict(f"audit same {environment} --no-fixes --replications 1 --threads 1")
     if (audit == "met") != is_readable:
         problems.append(f"the healthy twin {'with' if is_readable else 'without'} its tools: audit gives {audit}")
     if is_readable:

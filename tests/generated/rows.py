@@ -119,7 +119,7 @@ class Studies:
         self.runs = {it: self.run(f"{case.path}={it}") for it in (case.healthy, case.faulty)}
 
     def result(self, command: str, runs: int = 4) -> Object:
-        words = f"{command} --replications {runs} --seed {self.seed + 1} --quiet --out out".split()
+        words = f"{command} --replications {runs} --seed {self.seed + 1} --threads 1 --quiet --out out".split()
         done = subprocess.run([self.program, *words], cwd=self.directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             sys.exit(f"{command}: {done.stderr}")

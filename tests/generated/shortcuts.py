@@ -30,6 +30,7 @@ changes = [{{ kind = "deployment.scale", deployment = "web", replicas = 12, at =
 objectives = {{ "workload.growth" = "<= 2m", "api.availability.workload" = ">= 99.9%" }}
 cluster = {{ node_groups = [{{ name = "general", instance_type = "m5.xlarge", desired = 3 }}] }}
 """
+OPTIONS = "--replications 5 --sensitivity off --threads 1 --quiet --format json --out out"
 OTHER = 'class = "operator", name = "other"'
 START = 'kind = "clients.start", client = "other"'
 WEBHOOK = 'name = "policy", reviews = "all", failure_policy = "Ignore"'
@@ -119,7 +120,7 @@ def scenario(seed: int, event: Event) -> str:
 def run(program: Path, seed: int, text: str, option: str = "") -> Result:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "in.toml").write_text(text)
-        line = f"run in.toml --seed {seed} --replications 5 --sensitivity off --quiet --format json --out out {option}"
+        line = f"run in.toml --seed {seed} {OPTIONS} {option}"
         done = subprocess.run([program, *line.split()], cwd=directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             raise RuntimeError(f"{text}\n{done.stderr}")

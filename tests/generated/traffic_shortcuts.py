@@ -32,6 +32,8 @@ faults = [{fault}]
 changes = [{change}]
 objectives = {{ "traffic.availability" = ">= 99%", "traffic.latency.p99" = "<= {p99}ms" }}
 """
+# Fewer than six replications get no search for a fix.
+OPTIONS = "--replications 4 --sensitivity off --threads 1 --stats --format json --out out"
 ENTRIES = [
     'type = "alb"',
     'type = "alb", readiness_gate = true',
@@ -149,8 +151,7 @@ def scenario(seed: int) -> str:
 def run(program: Path, seed: int, option: str) -> Result:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "in.toml").write_text(scenario(seed))
-        # Fewer than six replications get no search for a fix.
-        line = f"run in.toml --seed {seed} --replications 4 --sensitivity off --stats --format json --out out {option}"
+        line = f"run in.toml --seed {seed} {OPTIONS} {option}"
         done = subprocess.run([program, *line.split()], cwd=directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
             raise RuntimeError(f"{scenario(seed)}\n{done.stderr}")

@@ -63,7 +63,7 @@ def check(program: Path, seed: int) -> list[str]:
             expected |= {f"run zone-outage {side} --sensitivity off": verdict, f"audit {side} --no-fixes": verdict}
         for command, verdict in expected.items():
             runs = "" if command.startswith("run") else "--replications 6"
-            call(program, directory, f"{command} {runs} --seed {seed + 1} --quiet --out out")
+            call(program, directory, f"{command} {runs} --seed {seed + 1} --threads 1 --quiet --out out")
             result = json.loads((directory / "out/result.json").read_text())
             if result["verdict"] != verdict:
                 problems.append(f"{command} is {result['verdict']}, not {verdict}")

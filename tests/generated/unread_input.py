@@ -2,7 +2,8 @@
 
 A seed draws a repository with a weakness, and then hides a part of it from ekssim, as one of the ways to deploy does. For
 `audit`, `run`, `size`, `headroom` and `compare`, no verdict may become MET, and no advised size may shrink. The
-well-built twin is complete: it must stay MET, and its oversized cluster must still shrink.
+well-built twin is complete: it must stay MET, and its oversized cluster must still shrink. `--quick` gives `audit`
+and `compare` one replication, and checks the twin only of a seed that has failed before.
 """
 
 import json
@@ -12,11 +13,13 @@ import sys
 import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import cases
 import objects as k8s
+from failing_seeds import FailingSeeds
 from repositories import application
 from terraform_source import RECORDINGS, call
 
@@ -27,6 +30,11 @@ COMMANDS = {
     "size": "size . --replications 2",
     "headroom": "headroom . --set replications=1",
     "compare": "compare zone-outage . --try resized --try nodes=3 --try fargate",
+}
+# `run` keeps its own number, because a few runs leave the twin OPEN.
+QUICK_COMMANDS = COMMANDS | {
+    "audit": COMMANDS["audit"] + " --replications 1",
+    "compare": COMMANDS["compare"] + " --replications 1",
 }
 PROVIDER_WORKLOAD = 'resource "kubernetes_deployment_v1" "api" {\n  metadata {\n    name = "api"\n  }\n}\n'
 UNKNOWN_MANIFEST = """data "http" "api" { url = "https://example.com/api.yaml" }
@@ -155,32 +163,35 @@ def advised_nodes(result: dict[str, Any]) -> int:
     return int(counts[-1]) if counts else NODES
 
 
-def answers(program: Path, root: Path, seed: int) -> dict[str, Answer]:
+def answers(program: Path, root: Path, seed: int, commands: dict[str, str]) -> dict[str, Answer]:
     found = {}
-    for name, command in COMMANDS.items():
-        call(program, root, f"{command} --seed {seed + 1} --quiet --out ../out")
+    for name, command in commands.items():
+        call(program, root, f"{command} --seed {seed + 1} --threads 1 --quiet --out ../out")
         result = json.loads((root.parent / "out/result.json").read_text())
         found[name] = Answer(result["verdict"], advised_nodes(result))
     return found
 
 
-def check(program: Path, seed: int) -> list[str]:
+def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
     weakness, hide = WAYS[KINDS[seed % len(KINDS)]]
-    problems = []
+    commands, problems = QUICK_COMMANDS if is_quick else COMMANDS, []
     with tempfile.TemporaryDirectory() as directory:
         weak, twin = Path(directory, "weak"), Path(directory, "twin")
         write_repository(weak, seed, weakness)
-        whole = answers(program, weak, seed)
+        whole = answers(program, weak, seed, commands)
         if whole["audit"].verdict != "missed":
             problems.append(f"with all input, audit is {whole['audit'].verdict}")
         hide(weak)
-        for name, answer in answers(program, weak, seed).items():
+        for name, answer in answers(program, weak, seed, commands).items():
             if answer.verdict == "met":
                 problems.append(f"{name} is met, and was {whole[name].verdict} with all input")
             if answer.nodes < min(whole[name].nodes, NODES):
                 problems.append(f"{name} advises {answer.nodes} nodes, and {whole[name].nodes} with all input")
+        # The twins of all seeds are much alike.
+        if is_quick and seed not in FailingSeeds().is_known:
+            return problems
         write_repository(twin, seed, None)
-        for name, answer in answers(program, twin, seed).items():
+        for name, answer in answers(program, twin, seed, commands).items():
             if answer.verdict != "met":
                 problems.append(f"for the well-built twin, {name} is {answer.verdict}")
             if name in ("size", "compare") and answer.nodes >= NODES:
@@ -189,4 +200,4 @@ def check(program: Path, seed: int) -> list[str]:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main(__doc__, KINDS, check))
+    sys.exit(cases.main(__doc__, KINDS, check, quick_check=partial(check, is_quick=True)))

@@ -124,7 +124,7 @@ def write_cluster(directory: Path, kind: Kind, draw: random.Random) -> None:
 def run(program: Path, directory: Path, command: str) -> Result:
     files = [f"-f{path.name}" for path in sorted(directory.iterdir()) if path.is_file()]
     with tempfile.TemporaryDirectory() as out:
-        options = ["--quiet", "--format", "json", "--out", out]
+        options = ["--threads", "1", "--quiet", "--format", "json", "--out", out]
         arguments = [str(program), *command.split(), *files, *options]
         done = subprocess.run(arguments, cwd=directory, capture_output=True, text=True, check=False)
         if done.returncode not in (0, 99):
