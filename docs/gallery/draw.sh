@@ -35,7 +35,7 @@ while read -r scenario plot heading; do
     [ -d "$out" ] || ekssim run "$scenario" --quiet --out "$out" >/dev/null </dev/null || [ $? -eq 99 ] # 99: an objective was missed
     cut_out "$out/plots/$plot.svg" "$heading" >"$scenario.svg"
 done <<'END'
-az-failure pods Number of pods
+zone-outage pods Number of pods
 two-zones-lost api-availability kubelet: availability
 grey-zone api-latency kubelet: latency
 zone-return nodes Number of nodes

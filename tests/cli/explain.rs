@@ -118,7 +118,7 @@ fn availability_takes_the_incident_names_of_the_audit() {
 fn only_scenario_names_start_a_line_of_the_list() {
     let list = output_of(&TestDir::new(), "scenarios");
     let mut listed: Vec<_> = list.lines().filter(|it| !it.starts_with(' ')).map(|it| it.split(' ').next()).collect();
-    let mut expected: Vec<_> = scenarios::library().iter().map(|it| it.name).chain(["zone-outage"]).map(Some).collect();
+    let mut expected: Vec<_> = scenarios::library().iter().map(|it| it.name).map(Some).collect();
     listed.sort();
     expected.sort();
     assert_eq!(listed, expected, "each scenario needs a group in src/cli/commands/scenarios.rs");

@@ -602,8 +602,8 @@ fn unreadable_paths_are_reported() {
     assert!(load_errors(&folder).to_string().ends_with("folder.toml: expected a TOML scenario, found a directory"));
     assert!(load_errors(&scratch_path("nowhere.toml")).to_string().ends_with("nowhere.toml: no such file"));
     let names =
-        load(&Request { scenario: "az-failur", cluster: None, sets: &[], still: false }).expect_err("no such name");
-    assert!(names.to_string().contains("did you mean az-failure"), "{names}");
+        load(&Request { scenario: "zone-outag", cluster: None, sets: &[], still: false }).expect_err("no such name");
+    assert!(names.to_string().contains("did you mean zone-outage"), "{names}");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use scenarios::{Extras, Filenames, Request, import_with_manifests, load_model};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const FIXTURE_DIRECTORY: &str = "tests/patch";
+const FIXTURE_DIRECTORY: &str = "patch";
 
 fn patches_for_paths(paths: &[PathBuf], sets: &[&str]) -> Patches {
     let (imported, manifests) = import_with_manifests(&Filenames { paths, ..Filenames::default() }).expect("valid");
@@ -168,7 +168,7 @@ fn copied_manifests_give_the_same_scenario() {
     let proxies = folder.path().join("proxies.json");
     fs::write(&proxies, entries.replacen('{', r#"{"kind": "List","#, 1)).expect("writable");
     for input in [
-        "tests/patch/manifests.yaml",
+        "patch/manifests.yaml",
         "tests/data/dump.yaml",
         "tests/data/manifests/online-boutique.yaml",
         "../examples/shop/manifests",
