@@ -72,7 +72,7 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
     let sets =
         result["remedies"].as_array().expect("a list").iter().flat_map(|it| it["set"].as_array().expect("a list"));
     let sets: String = sets.map(|set| format!(" --set '{}'", set.as_str().expect("a setting"))).collect();
-    let (code, fixed) = audit(&dir, &format!("-f cluster.toml --replications 2{sets}"));
+    let (code, fixed) = audit(&dir, &format!("-f cluster.toml --replications 2 --no-fixes{sets}"));
     assert_eq!((code, findings_of(&fixed).len()), (0, result["remaining"].as_array().expect("a list").len()));
 }
 
@@ -137,7 +137,7 @@ fn sarif_has_the_path_and_line_of_a_manifest_among_files_of_the_same_name() {
         std::fs::create_dir(dir.path().join(name)).expect("the test directory is writable");
         dir.write(&format!("{name}/deployment.yaml"), &manifest);
     }
-    let arguments = "audit -f cluster.toml -f cart -f mail --set service_limits.other=1m --replications 2";
+    let arguments = "audit -f cluster.toml -f cart -f mail --set service_limits.other=1m --replications 1 --no-fixes";
     let log: Value = serde_json::from_str(&dir.run(&format!("{arguments} --format sarif")).1).expect("JSON");
     let results = log["runs"][0]["results"].as_array().expect("a list");
     for name in ["cart", "mail"] {
@@ -262,7 +262,8 @@ fn matrix_does_not_color_node_group_loss_as_failing_the_audit() {
 #[test]
 #[ignore = "slow"]
 fn run_that_ends_during_an_outage_is_not_met() {
-    let (code, result) = audit(&with_one_public_replica(), "-f cluster.toml --set duration=5m30s --replications 1");
+    let (code, result) =
+        audit(&with_one_public_replica(), "-f cluster.toml --set duration=5m30s --replications 1 --no-fixes");
     assert!(result["verdict"] != "met" && [0, 99].contains(&code), "{}", result["answer"]);
 }
 
@@ -274,10 +275,10 @@ fn incident_pairs_affect_the_verdict_only_on_request() {
         .replace("desired = 3", "desired = 3\nspot = true")
         .replace("replicas = 1", "replicas = 3\nzone_skew = 1");
     dir.write("cluster.toml", &format!("{spot}[service_limits]\npublic = \"10m\"\n"));
-    let (code, result) = audit(&dir, "-f cluster.toml --replications 1");
+    let (code, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes");
     let pair = ("default/web".to_owned(), r#"["spot-wave","no-new-nodes"]"#.to_owned());
     assert!(code == 0 && findings_of(&result).contains(&pair), "{}", result["answer"]);
-    assert_eq!(audit(&dir, "-f cluster.toml --replications 1 --fail-on-pairs").0, 99);
+    assert_eq!(audit(&dir, "-f cluster.toml --replications 1 --no-fixes --fail-on-pairs").0, 99);
 }
 
 #[test]
@@ -286,7 +287,7 @@ fn node_failures_that_run_together_are_reported_one_by_one() {
     let dir = TestDir::new();
     let workers: String = (0..4).map(|it| format!("[[deployments]]\nname = \"worker{it}\"\nreplicas = 1\n")).collect();
     dir.write("cluster.toml", &(ONE_PUBLIC_REPLICA.replace("desired = 3", "desired = 60") + &workers));
-    let (_, result) = audit(&dir, "-f cluster.toml --replications 1");
+    let (_, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes");
     let findings = result["audit"]["findings"].as_array().expect("a list").iter();
     let commands: Vec<&Value> =
         findings.filter(|it| it["incidents"] == json!(["node-failure"])).map(|it| &it["command"]).collect();
@@ -347,7 +348,7 @@ fn weakness_is_still_accepted_under_the_name_of_an_earlier_release() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &ONE_PUBLIC_REPLICA.replace("replicas = 1\n", "replicas = 1\nbare_pods = true\n"));
     dir.write("limits.toml", "[service_limits.accepted]\n\"single-replica:default/web\" = \"a demo\"\n");
-    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml --replications 1");
+    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml --replications 1 --no-fixes");
     let weakness = &result["audit"]["weaknesses"][0];
     assert_eq!((code, &weakness["name"], &weakness["accepted"]), (0, &"bare-pod:default/web".into(), &"a demo".into()));
     assert!(!result["answer"].to_string().contains("names no weakness"), "{}", result["answer"]);

@@ -112,6 +112,7 @@ fn planted_slow_stage_is_named_and_its_setting_is_proposed() {
 #[ignore = "slow"]
 fn slow_auto_scaling_group_makes_no_later_stage_differ_in_any_format() {
     let drill = Drill::new(&[], &["node_group.impaired_detection=400s"]);
+    let drill = Drill { dir: drill.dir.with_pages(), ..drill };
     let result = drill.calibrate(&format!("{FAULT_TIME} --out out"));
     for later in ["node-registered", "node-ready", "pods-scheduled", "pods-ready"] {
         assert!(["agrees", "close"].map(Value::from).contains(&milestone(&result, later)["result"]), "{result}");

@@ -172,7 +172,7 @@ fn invalid_input_exits_with_2_and_writes_nothing() {
     fs::create_dir(dir.path().join("folder.toml")).expect("writable");
     let before = dir.entries();
     for (line, word) in [
-        ("run az-failur", "az-failure"),
+        ("run zone-outag", "zone-outage"),
         ("run no-such-file.toml", "no-such-file.toml"),
         ("run folder.toml", "folder.toml"),
         ("run noise.toml", "noise.toml:1"),
@@ -185,11 +185,11 @@ fn invalid_input_exits_with_2_and_writes_nothing() {
         ("run az-failure --set etcd.election_timeout", "="),
         ("run az-failure --set placement.etcd_leader_zone=z", "z"),
         ("run az-failure --out empty.toml", "not a directory"),
-        ("show az-failur", "az-failure"),
+        ("show zone-outag", "zone-outage"),
         ("check noise.toml", "noise.toml:1"),
         ("check cluster.yaml", "cluster.yaml"),
         ("explain etcd.fsyn", "etcd.fsync"),
-        ("scenarios az-failur", "az-failure"),
+        ("scenarios zone-outag", "zone-outage"),
         ("report no-such-file.json", "no-such-file.json"),
         ("report empty.toml", "not an ekssim record"),
         ("report .", "record.json"),
@@ -362,7 +362,7 @@ fn every_subcommand_has_help() {
 fn read_only_commands_write_no_files() {
     let dir = TestDir::new();
     for (line, word) in [
-        ("scenarios", "az-failure"),
+        ("scenarios", "zone-outage"),
         ("scenarios az-failure", "[cluster]"),
         ("check az-failure", "az-failure: fine"),
         ("show az-failure --set etcd.pre_vote=false", "etcd.pre_vote"),

@@ -113,7 +113,7 @@ fn files_below(directory: &std::path::Path) -> Vec<(String, String)> {
 #[test]
 #[ignore = "slow"]
 fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
-    let (dir, edited) = (TestDir::new(), TestDir::new());
+    let (dir, edited) = (TestDir::new().with_pages(), TestDir::new());
     let [cluster, manifests] =
         ["cluster", "manifests"].map(|name| format!("'{}'", data(&format!("secrets/{name}.yaml"))));
     for (name, path) in [("cluster.yaml", &cluster), ("manifests.yaml", &manifests)] {

@@ -30,7 +30,7 @@ fn assert_error(dir: &TestDir, command: &str, expected: &str) {
 #[ignore = "slow"]
 fn default_design_meets_its_targets_and_misses_a_lower_latency() {
     let dir = with_design("");
-    let size = "size design.toml --nodes 6..6 --replications 2 --brief";
+    let size = "size design.toml --nodes 6..6 --replications 1 --brief";
     let (_, out, err) = dir.run(size);
     assert!(out.starts_with("MET") && out.contains("tested in this scenario: a zone is lost"), "{out}{err}");
     for target in ["normal_operation.p99=30ms", "service_limits.time_lost.public=1s"] {
@@ -213,7 +213,7 @@ fn latency_target_limits_the_growth() {
     for (p99, expected) in [("10ms", 99), ("1s", 0)] {
         let dir = TestDir::new();
         dir.run(&format!("init --rate 5/s --p99 {p99}"));
-        let (code, screen, _) = dir.run("headroom design.toml --brief");
+        let (code, screen, _) = dir.run("headroom design.toml --set replications=1 --brief");
         assert_eq!((code, screen.contains("latency target")), (expected, expected == 99), "{screen}");
     }
 }

@@ -250,7 +250,7 @@ fn duration_metric_still_ongoing_at_the_end_misses_its_objective() {
 fn paired_differences_have_twenty_times_less_variance_than_independent_ones() {
     let recoveries = |set: &str| -> Vec<f64> {
         let (_, out, _) = TestDir::new().run(&format!(
-            "run az-failure --replications 18 --sensitivity off --format json --set objectives={{}} {set}"
+            "run az-failure --set faults.0.zone=a --set duration=25m --replications 18 --sensitivity off --format json --set objectives={{}} {set}"
         ));
         let record: Value = serde_json::from_str(&out).expect("a record");
         let list = |key: &str| record["findings"][key].as_array().expect("a list").iter();

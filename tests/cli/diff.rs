@@ -256,7 +256,7 @@ fn invalid_arguments_are_rejected() {
         ("old.toml old.toml old.toml", "old.toml"),
         ("--before old.toml", "--after"),
         ("- -f -", "standard input can be read only once"),
-        ("old.toml old.toml --scenario az-failur", "az-failure"),
+        ("old.toml old.toml --scenario zone-outag", "zone-outage"),
         ("old.toml old.toml --cluster old.toml", "would replace the cluster on both sides"),
         ("old.toml old.toml --threshold 0.5", "expected a percentage"),
         ("old.toml old.toml --max-cost-increase -3", "expected USD a month or a percentage"),

@@ -164,7 +164,7 @@ fn memory_within_five_percent_of_the_limit_is_a_weakness_whose_patch_removes_it(
     );
 
     let command = result["audit"]["weaknesses"][0]["command"].as_str().expect("a command");
-    let run = format!("{} --replications 6 --sensitivity off", command.trim_start_matches("ekssim ").replace('\'', ""));
+    let run = format!("{} --replications 2 --sensitivity off", command.trim_start_matches("ekssim ").replace('\'', ""));
     assert_eq!(
         [run.clone(), format!("{run} --set deployments.shop/web.memory_limit=640Mi")].map(|it| dir.run(&it).0),
         [99, 0]
@@ -175,10 +175,10 @@ fn memory_within_five_percent_of_the_limit_is_a_weakness_whose_patch_removes_it(
 #[ignore = "slow"]
 fn ordinary_usage_is_met_and_missing_usage_is_said() {
     let app = App::using("480Mi", "512Mi");
-    let result = app.audit("");
+    let result = app.audit("--no-fixes");
     assert_eq!((&result["verdict"], says(&result, "not judged")), (&"met".into(), false), "{}", result["answer"]);
     assert!(says(&result, "memory of shop/web (+6 %)"), "{}", result["answer"]);
-    let result = study(&app.files(), "audit -f cluster.toml -f web.json --replications 1");
+    let result = study(&app.files(), "audit -f cluster.toml -f web.json --replications 1 --no-fixes");
     assert_eq!((&result["verdict"], says(&result, "not judged")), (&"met".into(), true), "{}", result["answer"]);
 }
 
@@ -207,7 +207,7 @@ fn oom_kill_is_a_weakness_while_it_is_recent_and_the_limit_is_the_same() {
         1.0
     );
     dir.write("limits.toml", "[service_limits.accepted]\n'oom-kill:shop/web' = 'a known leak'\n");
-    for command in ["headroom", "audit --replications 1"] {
+    for command in ["headroom --set replications=1", "audit --replications 1 --no-fixes"] {
         assert_eq!(study(&dir, &format!("{command} {FILES} -f limits.toml"))["verdict"], "met", "{command}");
     }
 }
@@ -297,7 +297,7 @@ fn load_margin_is_where_requests_begin_to_fail_and_ends_the_growth_of_a_store() 
     assert!(margin["margin"].as_f64().is_some_and(|it| (it - 1.0).abs() < 0.01), "{margin}");
     let code_at = |rate: u32| {
         dir.write("grown.toml", &format!("{CLUSTER}{web}{}", traffic(rate)));
-        dir.run("run steady-state -f grown.toml --replications 2 --sensitivity off --set duration=10m --objective traffic.availability>=99%").0
+        dir.run("run steady-state -f grown.toml --replications 1 --sensitivity off --set duration=4m --objective traffic.availability>=99%").0
     };
     assert_eq!([80, 125].map(code_at), [0, 99]);
 

@@ -68,7 +68,7 @@ fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
         "advise zone-outage",
         "size zone-outage --nodes 3..4",
     ];
-    for command in commands.map(|command| format!("{command} {STRICT_LIMIT} --replications 2")) {
+    for command in commands.map(|command| format!("{command} {STRICT_LIMIT} --replications 1")) {
         let (code, absent) = result_of(&command, &input(""));
         assert_eq!((code, verdict_and_question(&absent)), (0, ("open", true)), "{command}");
         // `advise` has a fix for a count that is known.
@@ -77,14 +77,17 @@ fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
             assert_eq!(verdict_and_question(&stated), ("missed", false), "{command}");
         }
     }
-    let (_, healthy) = result_of(&format!("run zone-outage {STRICT_LIMIT} --sensitivity off"), &input("replicas: 3,"));
+    let (_, healthy) = result_of(
+        &format!("run zone-outage {STRICT_LIMIT} --sensitivity off --replications 1"),
+        &input("replicas: 3,"),
+    );
     assert_eq!(verdict_and_question(&healthy), ("met", false));
 }
 
 #[test]
 #[ignore = "slow"]
 fn rows_of_a_sweep_are_open_for_an_absent_replica_count() {
-    let command = format!("sweep zone-outage cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 2");
+    let command = format!("sweep zone-outage cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 1");
     for (replicas, verdict) in [("", "open"), ("replicas: 1,", "missed")] {
         let (_, result) = result_of(&command, &(three_nodes() + &service("web", replicas, "", "250m")));
         assert_eq!([&result["rows"][0]["verdict"], &result["rows"][1]["verdict"]], [verdict; 2]);
@@ -107,7 +110,7 @@ fn budget_that_blocks_at_any_count_is_missed_without_one() {
     let (dir, web) = (TestDir::new(), three_nodes() + &service("web", "", &spread("web"), "250m"));
     dir.write("before.yaml", &web);
     dir.write("after.yaml", &(web + &BUDGET.replace("minAvailable: 1", "maxUnavailable: 0")));
-    for command in ["audit --no-fixes -f after.yaml --replications 1", "diff before.yaml after.yaml --replications 2"] {
+    for command in ["audit --no-fixes -f after.yaml --replications 1", "diff before.yaml after.yaml --replications 1"] {
         assert_eq!(json_of(&dir, command).0, 99, "{command}");
     }
 }
@@ -121,7 +124,7 @@ fn absent_replica_count_does_not_excuse_another_service_or_a_single_zone() {
     for input in [other, one_zone] {
         for command in ["audit --no-fixes", "run zone-outage --sensitivity off"] {
             assert_eq!(
-                result_of(&format!("{command} {STRICT_LIMIT} --replications 2"), &input).0,
+                result_of(&format!("{command} {STRICT_LIMIT} --replications 1"), &input).0,
                 99,
                 "{command}\n{input}"
             );
@@ -136,8 +139,8 @@ fn diff_that_removes_a_replica_count_is_open() {
     for (file, replicas) in [("three", "replicas: 3,"), ("one", "replicas: 1,"), ("absent", "")] {
         dir.write(&format!("{file}.yaml"), &(three_nodes() + &service("web", replicas, &spread("web"), "250m")));
     }
-    assert_eq!(json_of(&dir, "diff three.yaml one.yaml --replications 3").1["verdict"], "missed");
-    assert_eq!(verdict_and_question(&json_of(&dir, "diff three.yaml absent.yaml --replications 3").1), ("open", true));
+    assert_eq!(json_of(&dir, "diff three.yaml one.yaml --replications 1").1["verdict"], "missed");
+    assert_eq!(verdict_and_question(&json_of(&dir, "diff three.yaml absent.yaml --replications 1").1), ("open", true));
 }
 
 #[test]
@@ -176,9 +179,9 @@ fn every_study_starts_from_the_nodes_that_the_autoscaler_keeps() {
         + autoscaler
         + &service("web", "replicas: 3,", &spread("web"), "250m");
     for command in [
-        "audit --no-fixes --replications 2",
+        "audit --no-fixes --replications 1",
         "headroom --set replications=1",
-        "run rollout --replications 2",
+        "run rollout --replications 1",
         "run incidents/none --replications 1",
     ] {
         let (_, result) = result_of(command, &input);

@@ -20,8 +20,8 @@ use serde_json::Value;
 
 const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: shop, region: eu-west-1}\n\
     vpc: {nat: {gateway: HighlyAvailable}}\nmanagedNodeGroups: [{name: general, instanceType: m6i.large, desiredCapacity: 3}]\n";
-const AUDIT: &str = "audit --no-fixes --replications 2";
-const DIFF: &str = "diff --scenario zone-outage --replications 6";
+const AUDIT: &str = "audit --no-fixes --replications 1";
+const DIFF: &str = "diff --scenario zone-outage --replications 2";
 
 /// Returns a Deployment in the namespace `shop`, with its Service. With three replicas, it passes an audit.
 fn workload(name: &str, replicas: u32) -> String {

@@ -5,9 +5,9 @@ use crate::output_formats::parse_and_validate_result;
 use crate::support::TestDir;
 use serde_json::{Value, json};
 
-const RUN: &str = "run incidents/audit --replications 2 --sensitivity off";
+const RUN: &str = "run incidents/audit --replications 1 --sensitivity off";
 const AUDIT: &str = "audit --replications 1 --patch fix";
-const ROLLOUT: &str = "run rollout --replications 2 --sensitivity off --traffic web=5/s";
+const ROLLOUT: &str = "run rollout --replications 1 --sensitivity off --traffic web=5/s";
 const UPGRADE: &str = "--change node_group.update,node_group=general";
 
 fn cluster(zones: usize, nodes: u32) -> Value {
@@ -218,7 +218,10 @@ fn audit_keeps_a_node_in_the_zone_of_each_volume() {
     let audit = Output::of(&with_volumes(3), &format!("{AUDIT} {VOLUME_ZONES}"));
     assert!(audit.weaknesses().contains(&("zone-without-node:general", true)), "{:?}", audit.weaknesses());
     assert!(audit.has_remedy("cluster.node_groups.general.desired=4"));
-    assert_eq!(Output::of(&with_volumes(4), &format!("{AUDIT} {VOLUME_ZONES}")).weaknesses(), []);
+    assert_eq!(
+        Output::of(&with_volumes(4), &format!("audit --replications 1 --no-fixes {VOLUME_ZONES}")).weaknesses(),
+        []
+    );
 }
 
 /// Returns six nodes that the pods of a Deployment nearly fill, and a DaemonSet.
@@ -234,11 +237,11 @@ fn with_daemon_set(replicas: u32, requests: &Value, priority_class: Option<&str>
 #[test]
 #[ignore = "slow"]
 fn daemon_set_without_priority_is_stranded_on_a_node_that_lacks_any_resource() {
-    let command = format!("{RUN} --fault node.terminate --set duration=30m");
+    let command = "run incidents/audit --replications 2 --sensitivity off --fault node.terminate --set duration=30m";
     for (replicas, requests) in
         [(140, json!({ "cpu": "10m" })), (18, json!({ "cpu": "400m" })), (24, json!({ "memory": "1200Mi" }))]
     {
-        Output::of(&with_daemon_set(replicas, &requests, None), &command)
+        Output::of(&with_daemon_set(replicas, &requests, None), command)
             .assert_missed("pods.stranded", "daemon-set-priority");
         let critical = with_daemon_set(replicas, &requests, Some("system-node-critical"));
         let healthy = Output::of(&critical, &format!("{command} --set objectives+=pods.stranded<=0"));

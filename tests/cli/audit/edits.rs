@@ -39,10 +39,20 @@ spec: {ingressClassName: alb, defaultBackend: {service: {name: web, port: {numbe
 ";
 
 pub(super) fn audit_of(parts: &[&str]) -> (TestDir, Value) {
+    audit_with(parts, "")
+}
+
+pub(super) fn audit_with(parts: &[&str], options: &str) -> (TestDir, Value) {
+    let dir = dir_with(parts);
+    let (_, result) = audit(&dir, &format!("-f all.yaml --replications 1 --out out {options}"));
+    (dir, result)
+}
+
+/// Returns a directory whose `all.yaml` has the cluster and these parts.
+pub(super) fn dir_with(parts: &[&str]) -> TestDir {
     let dir = TestDir::new();
     dir.write("all.yaml", &[CLUSTER, &parts.concat()].concat());
-    let (_, result) = audit(&dir, "-f all.yaml --replications 1 --out out");
-    (dir, result)
+    dir
 }
 
 /// Returns whether the safe changes, and whether the questions, have a text.
@@ -56,6 +66,13 @@ fn doubts_second_replica(parts: &[&str]) -> bool {
     let has_reason = result["answer"].to_string().contains("may not be safe, because");
     assert_eq!(offered(&result, "replicas=2"), [!has_reason, false]);
     has_reason
+}
+
+/// Returns whether the input gives a reason against a second replica.
+fn has_reason_against_second_replica(parts: &[&str]) -> bool {
+    let (code, imported, errors) = dir_with(parts).run("import -f all.yaml");
+    assert_eq!(code, 0, "{errors}");
+    imported.contains("more_replicas_reason = ")
 }
 
 #[test]
@@ -81,10 +98,12 @@ fn pod_whose_containers_share_files_is_doubled_only_by_its_owner() {
         let mount = |options| format!("        volumeMounts: [{{name: {name}, mountPath: /etc/flags{options}}}]\n");
         let volume = format!("      volumes: [{{name: {name}, emptyDir: {{}}}}]\n");
         let editor = "      - name: editor\n        image: example.com/editor:1\n";
-        doubts_second_replica(&[NODES, WEB, &mount(""), editor, &mount(options), &volume, SERVICE, INGRESS])
+        [NODES, WEB, &mount(""), editor, &mount(options), &volume, SERVICE, INGRESS].concat()
     };
-    assert_eq!([shared("flags", ""), shared("upload-cache", "")], [true; 2]);
-    assert_eq!([shared("flags", ", readOnly: true"), shared("app-logs", "")], [false; 2]);
+    assert!(doubts_second_replica(&[&shared("flags", "")]));
+    assert!(!doubts_second_replica(&[&shared("flags", ", readOnly: true")]));
+    assert!(has_reason_against_second_replica(&[&shared("upload-cache", "")]));
+    assert!(!has_reason_against_second_replica(&[&shared("app-logs", "")]));
 }
 
 #[test]
@@ -92,7 +111,8 @@ fn pod_whose_containers_share_files_is_doubled_only_by_its_owner() {
 fn pod_with_an_identity_key_is_doubled_only_by_its_owner() {
     for (name, is_plain) in [("identity", false), ("validator-key", false), ("wallet", false), ("tls-certs", true)] {
         let volume = format!("      volumes: [{{name: {name}, secret: {{secretName: peer}}}}]\n");
-        assert_eq!(doubts_second_replica(&[NODES, WEB, &volume, SERVICE, INGRESS]), !is_plain, "{name}");
+        let doubts = if name == "identity" { doubts_second_replica } else { has_reason_against_second_replica };
+        assert_eq!(doubts(&[NODES, WEB, &volume, SERVICE, INGRESS]), !is_plain, "{name}");
     }
 }
 
@@ -110,8 +130,7 @@ fn slow_pods_that_one_drain_evicts_get_a_budget() {
 fn rollout_on_one_volume_keeps_the_type_of_its_strategy() {
     let volume = "      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]\n---\n\
                   {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce]}}\n";
-    let (dir, _) = audit_of(&[&NODES.replace('3', "9"), WEB, volume]);
-    audit(&dir, "-f all.yaml --replications 1 --out out --patch fix");
+    let (dir, _) = audit_with(&[&NODES.replace('3', "9"), WEB, volume], "--patch fix");
     let change = dir.read("fix/changes/deployment-web.yaml");
     assert!(change.contains("maxSurge: 0") && !change.contains("Recreate"), "{change}");
 }
@@ -147,7 +166,8 @@ fn nlb_gets_a_question_with_a_short_sleep_instead_of_one_of_minutes() {
 #[test]
 #[ignore = "slow"]
 fn page_has_each_edit_under_its_weakness_with_its_line_and_price() {
-    let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
+    let dir = dir_with(&[NODES, WEB, SERVICE, INGRESS]).with_pages();
+    audit(&dir, "-f all.yaml --replications 1 --out out");
     let page = dir.read("out/report.html");
     let table =
         page.split("<section id=\"actions\"").nth(1).and_then(|rest| rest.split("</table>").next()).expect("a table");
@@ -172,8 +192,7 @@ fn patch_lengthens_the_sleep_of_a_proxy_too_and_adds_no_namespace_to_the_file() 
         .concat()
         .replace("{name: web}", "{name: web, namespace: shop}")
         .replace("\n  name: web\n", "\n  name: web\n  namespace: shop\n");
-    let (dir, _) = audit_of(&[NODES, &objects]);
-    audit(&dir, "-f all.yaml --replications 1 --out out --patch fix");
+    let (dir, _) = audit_with(&[NODES, &objects], "--patch fix");
     let diff = dir.read("fix/manifests.diff");
     assert_eq!((diff.matches("seconds: 35").count(), diff.contains("Namespace")), (2, false), "{diff}");
     assert!(dir.read("fix/README.md").contains("kubectl label namespace shop "));

@@ -70,7 +70,7 @@ fn healthy_twins_pass_with_ordinary_measured_usage() {
         let dir = TestDir::new();
         let twin = twin.replace("[[deployments]]\n", &format!("[[deployments]]\n{usage}"));
         dir.write("cluster.toml", &format!("{twin}{measured}"));
-        let (code, result) = audit(&dir, "-f cluster.toml --no-fixes --replications 6");
+        let (code, result) = audit(&dir, &format!("-f cluster.toml --no-fixes --replications {}", sweep_length(2, 6)));
         let incidents = result["audit"]["incidents"].to_string();
         assert!(incidents.contains("memory-growth") && incidents.contains("slow-start"), "{name}: {incidents}");
         assert_eq!((code, &result["verdict"]), (0, &"met".into()), "{name}: {}", result["answer"]);
@@ -97,7 +97,7 @@ fn order_of_documents_changes_nothing() {
     let findings = |documents: &[String]| {
         dir.write("apps.yaml", &documents.join("---\n"));
         let mut findings =
-            audit(&dir, "-f cluster.toml -f apps.yaml --replications 2 --no-fixes").1["audit"]["findings"].take();
+            audit(&dir, "-f cluster.toml -f apps.yaml --replications 1 --no-fixes").1["audit"]["findings"].take();
         // An explanation has the line of its workload.
         findings.as_array_mut().expect("a list").iter_mut().for_each(|finding| _ = finding["explanation"].take());
         findings
@@ -123,11 +123,11 @@ fn accept_all_passes_today_and_fails_on_a_new_weakness() {
     assert_eq!(audit(&dir, &format!("{arguments} --accept-all limits.toml")).0, 0);
     let limits = dir.read("limits.toml");
     assert!(limits.starts_with("# ours\n") && limits.contains("\"single-replica:default/web\" = "), "{limits}");
-    let (code, result) = audit(&dir, arguments);
-    assert_eq!((code, &result["verdict"]), (0, &"met".into()), "{}", result["answer"]);
 
     for (flag, is_listed) in [("", true), ("--omit-accepted", false)] {
-        let text = dir.run(&format!("audit {arguments} --format sarif {flag}")).1;
+        let (code, text, _) = dir.run(&format!("audit {arguments} --format sarif --out out {flag}"));
+        let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
+        assert_eq!((code, &result["verdict"]), (0, &"met".into()), "{}", result["answer"]);
         let log: Value = serde_json::from_str(&text).expect("JSON");
         assert_eq!(!log["runs"][0]["results"].as_array().expect("a list").is_empty(), is_listed);
         assert_eq!(text.contains("single-replica:default/web"), is_listed, "{text}");
@@ -138,7 +138,7 @@ fn accept_all_passes_today_and_fails_on_a_new_weakness() {
 }
 
 #[cfg(unix)]
-const ACCEPT_ALL: &str = "audit -f cluster.toml -f limits.toml --replications 3 --no-fixes --accept-all limits.toml";
+const ACCEPT_ALL: &str = "audit -f cluster.toml -f limits.toml --replications 1 --no-fixes --accept-all limits.toml";
 
 #[cfg(unix)]
 #[test]

@@ -1,6 +1,6 @@
 //! Tests that each weakness has one patch, which stands alone, and that the confirmation reports instead of discarding.
 
-use super::edits::{CLUSTER, INGRESS, NODES, SERVICE, WEB, audit_of, offered};
+use super::edits::{CLUSTER, INGRESS, NODES, SERVICE, WEB, audit_of, audit_with, dir_with, offered};
 use super::{audit, weakness};
 use crate::short_summary::{numbered, part};
 use crate::support::TestDir;
@@ -34,7 +34,7 @@ fn weakness_gets_only_the_remedy_of_its_cause_from_every_command_and_seed() {
     let dir = with_one_nat_gateway();
     let mut edits = Vec::new();
     for command in ["audit", "audit --seed 2", "advise zone-outage"] {
-        let (_, out, err) = dir.run(&format!("{command} -f all.yaml --replications 3 --format json"));
+        let (_, out, err) = dir.run(&format!("{command} -f all.yaml --replications 1 --format json"));
         let result: Value = serde_json::from_str(&out).expect(&err);
         assert_eq!(patch(&result, "single-nat-gateway")["set"], serde_json::json!(["network.nat=HighlyAvailable"]));
         assert_eq!(offered(&result, "db.toleration"), [false; 2], "{command}");
@@ -51,8 +51,7 @@ fn weakness_gets_only_the_remedy_of_its_cause_from_every_command_and_seed() {
 #[ignore = "slow"]
 fn replicas_are_spread_over_the_zones_that_another_patch_adds() {
     let nodes = NODES.replace("privateNetworking", "availabilityZones: [eu-west-1a], privateNetworking");
-    let (dir, _) = audit_of(&[&nodes, WEB, SERVICE, INGRESS]);
-    audit(&dir, &format!("{OPTIONS} --patch fix"));
+    let (dir, _) = audit_with(&[&nodes, WEB, SERVICE, INGRESS], "--patch fix");
     let [nodes, pods] = ["eksctl", "manifests"].map(|it| dir.read(&format!("fix/{it}.diff")));
     assert!(nodes.contains("eu-west-1b") && pods.contains("topology.kubernetes.io/zone"), "{nodes}{pods}");
 }
@@ -62,8 +61,7 @@ fn replicas_are_spread_over_the_zones_that_another_patch_adds() {
 fn field_beside_a_possible_secret_gets_a_diff_without_it() {
     let database = "---\napiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: orders}\nspec:\n  \
                     instances: 1\n  description: hunter2\n  storage: {size: 10Gi}\n";
-    let (dir, _) = audit_of(&[NODES, database]);
-    audit(&dir, &format!("{OPTIONS} --patch fix"));
+    let (dir, _) = audit_with(&[NODES, database], "--patch fix");
     let diff = dir.read("fix/manifests.diff");
     assert!(diff.contains("-  instances: 1") && !diff.contains("hunter2"), "{diff}");
 }
@@ -82,10 +80,11 @@ fn problem_is_on_the_screen_only_with_its_remedy() {
 #[test]
 #[ignore = "slow"]
 fn server_with_sticky_sessions_is_doubled_only_if_its_owner_chooses_that() {
-    let (dir, result) =
-        audit_of(&[NODES, WEB, &SERVICE.replace("ports:", "sessionAffinity: ClientIP, ports:"), INGRESS]);
+    let (dir, result) = audit_with(
+        &[NODES, WEB, &SERVICE.replace("ports:", "sessionAffinity: ClientIP, ports:"), INGRESS],
+        "--patch fix",
+    );
     assert_eq!(offered(&result, "replicas=2"), [false, true]);
-    audit(&dir, &format!("{OPTIONS} --patch fix"));
     assert!(!dir.read("fix/manifests.diff").contains("replicas: 2"));
     let own = dir.read("fix/patches/single-replica-default-web/README.md");
     for text in
@@ -126,13 +125,14 @@ fn spread_that_counts_old_pods_is_named_and_its_patch_makes_it_last() {
         "      topologySpreadConstraints:\n      - maxSkew: 1\n        topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: DoNotSchedule\n        labelSelector: {matchLabels: {app: web}}\n";
     let web = WEB.replace("replicas: 1", "replicas: 2");
-    let (dir, result) = audit_of(&[NODES, &web, spread, SERVICE, INGRESS]);
+    let (dir, result) = audit_with(&[NODES, &web, spread, SERVICE, INGRESS], "--patch fix --only spread-decay");
     assert_eq!(weakness(&result, "spread-decay:default/web")["decides"], false);
-    audit(&dir, &format!("{OPTIONS} --patch fix --only spread-decay"));
     let diff = dir.read("fix/manifests.diff");
     assert_eq!(diff.lines().filter(|line| line.starts_with("+ ") || line.starts_with("- ")).count(), 2, "{diff}");
-    let (_, lasting) =
-        audit_of(&[NODES, &web, spread, "        matchLabelKeys: [pod-template-hash]\n", SERVICE, INGRESS]);
+    let (_, lasting) = audit_with(
+        &[NODES, &web, spread, "        matchLabelKeys: [pod-template-hash]\n", SERVICE, INGRESS],
+        "--no-fixes",
+    );
     assert!(!lasting["audit"]["weaknesses"].to_string().contains("spread-decay"));
 }
 
@@ -151,7 +151,7 @@ fn spread_that_a_rollout_undoes_fails_the_audit_and_one_that_lasts_passes() {
         );
         let dir = TestDir::new();
         dir.write("all.yaml", &[CLUSTER, nodes, &web, &spread, SERVICE, INGRESS].concat());
-        let (code, result) = audit(&dir, "-f all.yaml --replications 3 --out out");
+        let (code, result) = audit(&dir, &format!("{OPTIONS} {}", if decays { "" } else { "--no-fixes" }));
         assert_eq!(code, if decays { 99 } else { 0 }, "{}", result["answer"]);
         if decays {
             assert_eq!(weakness(&result, "spread-decay:default/web")["with_changes"], "removed");
@@ -169,7 +169,7 @@ fn lone_pod_that_must_stop_first_gets_no_sleep() {
 #[test]
 #[ignore = "slow"]
 fn check_after_a_patch_assumes_its_manual_steps() {
-    let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
+    let dir = dir_with(&[NODES, WEB, SERVICE, INGRESS]);
     let (_, screen, _) = dir.run(&format!("audit {OPTIONS} --patch fix --brief"));
     let next = screen.split("\nNext").nth(1).expect("a next step");
     assert!(

@@ -163,6 +163,11 @@ fn cluster_count(variable: &str, default: usize) -> usize {
     std::env::var(variable).map_or(default, |count| count.parse().expect("a number of clusters"))
 }
 
+/// Returns the options for a cluster of a sweep. The first one gets few placements, unless the whole sweep runs.
+fn options_of(cluster: usize) -> &'static str {
+    if cluster < sweep_length(1, 0) { "--no-fixes --replications 3" } else { "--no-fixes" }
+}
+
 fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
     let dir = TestDir::new();
     dir.write("cluster.toml", toml);
@@ -175,8 +180,8 @@ fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
 fn audit_finds_planted_weaknesses() {
     let (mut planted, mut missed) = (0, Vec::new());
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", sweep_length(1, PLANTED_WEAKNESSES.len() / 2)) {
-        let options = if cluster < sweep_length(0, PLANTED_WEAKNESSES.len() / 2) { "" } else { "--no-fixes" };
-        let (_, result) = audit_of(&planted_cluster(cluster), options);
+        let has_fixes = cluster < sweep_length(0, PLANTED_WEAKNESSES.len() / 2);
+        let (_, result) = audit_of(&planted_cluster(cluster), if has_fixes { "" } else { options_of(cluster) });
         for (index, plant) in planted_weaknesses_of(cluster).into_iter().enumerate() {
             let is_planted = |(service, incidents): &(String, String)| {
                 service.contains(&format!("weak{index}")) && incidents.contains(plant.incident)
@@ -196,7 +201,7 @@ fn audit_finds_planted_weaknesses() {
 #[ignore = "slow"]
 fn clusters_without_planted_weaknesses_have_no_finding() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", sweep_length(1, 3)) {
-        let (_, result) = audit_of(&healthy_cluster(cluster), "--no-fixes");
+        let (_, result) = audit_of(&healthy_cluster(cluster), options_of(cluster));
         assert_eq!(findings_of(&result), BTreeSet::new(), "cluster {cluster}: {}", result["answer"]);
         assert_eq!(result["verdict"], "met", "cluster {cluster}: {}", result["answer"]);
     }

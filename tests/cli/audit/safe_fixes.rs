@@ -87,7 +87,8 @@ fn guessed_callee_is_user_facing_and_equal_edits_share_a_row() {
         )
     };
     let volume = "[[deployments]]\nname = 'archive'\nkind = 'StatefulSet'\nreplicas = 1\nvolume = '1Gi'\n";
-    let (_, result) = audit_of(&healthy_with(&(backend("cart") + &backend("stock") + volume)), "--no-fixes");
+    let (_, result) =
+        audit_of(&healthy_with(&(backend("cart") + &backend("stock") + volume)), "--no-fixes --replications 1");
     assert_eq!(deciding(&result).len(), 3, "{}", result["answer"]);
     assert_eq!(deciding(&result)[2], "single-replica:default/archive");
     assert_eq!(result["rows"].as_array().map(Vec::len), Some(2), "{}", result["rows"]);

@@ -104,7 +104,7 @@ fn data_on_an_empty_dir_is_a_finding_that_does_not_decide() {
         volumes: [{name: data, emptyDir: {}}]}}}\n";
     let result = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 1");
     assert_eq!(weakness(&result, "ephemeral-data:default/db").map(|it| &it["decides"]), Some(&false.into()));
-    let missed = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 2 --set service_limits.other=1m");
+    let missed = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 1 --set service_limits.other=1m");
     let headline = missed["short_answer"]["conclusion"][0].to_string();
     assert!(headline.contains("default/db can lose data for lack of a volume"), "{headline}");
 }

@@ -4,6 +4,7 @@ use super::*;
 use crate::sweeps::sweep_length;
 
 const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/real-software/api-overload");
+const RUN: &str = "run steady-state --replications 1 --sensitivity off -f in.json -f cluster.yaml";
 const HEADROOM: &str = "headroom --set replications=1 -f in.json -f cluster.yaml";
 
 /// Returns a scrape of a server after `minutes`, with `counts` of requests by their labels.
@@ -22,7 +23,7 @@ fn scrape(minutes: u32, counts: &[(&str, u32)]) -> String {
 fn defects_of_minute(labels: &str, count: u32) -> Vec<String> {
     let (dir, served) = (dir_with(&[deployment()]), r#"code="200",resource="configmaps",verb="PUT""#);
     dir.write("api.prom", &(scrape(10, &[(served, 1)]) + &scrape(11, &[(served, 1001), (labels, count)])));
-    defects(&result_of(&dir, &format!("{HEADROOM} -f api.prom")))
+    defects(&result_of(&dir, &format!("{RUN} -f api.prom")))
 }
 
 #[test]
@@ -32,8 +33,9 @@ fn real_overload_is_missed_from_either_source_and_the_same_load_with_enough_seat
     for (version, source) in
         ["1.33", "1.34"].into_iter().flat_map(|it| [(it, "prom"), (it, "log")]).take(sweep_length(2, 4))
     {
+        let study = if source == "prom" { HEADROOM } else { RUN };
         let result =
-            |seats: &str| result_of(&dir, &format!("{HEADROOM} -f '{RECORDINGS}/{version}-{seats}-seats.{source}.gz'"));
+            |seats: &str| result_of(&dir, &format!("{study} -f '{RECORDINGS}/{version}-{seats}-seats.{source}.gz'"));
         let (overloaded, healthy) = (result("few"), result("enough"));
         assert_eq!(defects(&overloaded), ["api-rejections:workload-low missed"], "{version} {source}");
         assert_eq!(overloaded["verdict"], "missed");
@@ -72,7 +74,7 @@ fn threshold_of_harm_can_be_set() {
         "api.prom",
         &(scrape(10, &[(&labels(200), 1)]) + &scrape(11, &[(&labels(200), 1000), (&labels(429), 20)])),
     );
-    let command = |value| format!("{HEADROOM} -f api.prom --set measured_api.harm_threshold={value}");
+    let command = |value| format!("{RUN} -f api.prom --set measured_api.harm_threshold={value}");
     assert_eq!(defects(&result_of(&dir, &command("1%"))), ["api-rejections:requests missed"]);
     assert_eq!(defects(&result_of(&dir, &command("5%"))), ["api-rejections:requests named"]);
     assert_eq!(dir.run(&command("many")).0, 2);

@@ -83,7 +83,7 @@ fn failed_scaler_gives_no_growth() {
             let files = with(&dir, &template.replace("STATE", state));
             let result = stored(
                 &dir,
-                &format!("headroom {files} --set replications=2 --set deployments.web.cpu={cpu}"),
+                &format!("headroom {files} --set replications=1 --set deployments.web.cpu={cpu}"),
                 "result.json",
             );
             assert_eq!(
@@ -189,7 +189,7 @@ fn scope_names_the_network_policies_that_select_a_pod() {
                 "{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{name: deny, namespace: shop}}, spec: {{podSelector: {selector}}}}}"
             ),
         );
-        for command in [run(&files), format!("audit --no-fixes --replications 2 {files}")] {
+        for command in [run(&files), format!("audit --no-fixes --replications 1 {files}")] {
             let result = stored(&dir, &command, "result.json");
             assert_eq!(result["verdict"], "met");
             assert_eq!(result.to_string().contains("network policies (shop/deny)"), is_named, "{command}");

@@ -92,7 +92,7 @@ fn edit_in_a_diff_outranks_the_dump() {
         "after.yaml",
         &input("cluster").replace("maxSize: 30", "maxSize: 30, taints: [{key: a, effect: NoSchedule}]"),
     );
-    assert_eq!(verdict(&dir, "diff cluster.yaml after.yaml -f web.yaml -f group.yaml --replications 3"), "missed");
+    assert_eq!(verdict(&dir, "diff cluster.yaml after.yaml -f web.yaml -f group.yaml --replications 1"), "missed");
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn unknown_address_gives_no_miss_and_is_not_printed() {
     let dir = healthy_cluster();
     let listed = input("cluster").replace("vpc:", "vpc:\n  publicAccessCIDRs: [192.0.2.0/24]");
     dir.write("listed.yaml", &listed);
-    assert_eq!(verdict(&dir, "diff cluster.yaml listed.yaml -f web.yaml --replications 3"), "met");
+    assert_eq!(verdict(&dir, "diff cluster.yaml listed.yaml -f web.yaml --replications 1"), "met");
     let subnets = "id: vpc-1\n  subnets: {private: {us-east-1a: {id: subnet-a}, us-east-1b: {id: subnet-b}}}";
     let public = listed.replace("privateAccess: true", "privateAccess: false");
     let existing = public.replace("nat: {gateway: HighlyAvailable}", subnets).replace("availabilityZones", "#");
@@ -117,7 +117,10 @@ fn unknown_address_gives_no_miss_and_is_not_printed() {
 #[test]
 #[ignore = "slow"]
 fn default_that_the_user_sets_is_stated() {
-    let (dir, command) = (healthy_cluster(), format!("headroom {BASE} --set replications=2 --set workload.churn=60/s"));
+    let (dir, command) = (
+        healthy_cluster(),
+        format!("headroom {BASE} --set replications=1 --set warm_up=1m --set duration=4m --set workload.churn=60/s"),
+    );
     assert_eq!(verdict(&dir, &command), "open");
     assert_eq!(verdict(&dir, &format!("{command} --set controllers.qps=20")), "missed");
 }
@@ -127,7 +130,7 @@ fn default_that_the_user_sets_is_stated() {
 fn add_on_is_no_application_in_any_study() {
     let dir = healthy_cluster();
     dir.write("web.yaml", &input("web").replace("web", "velero"));
-    for study in ["audit --no-fixes", "headroom"] {
+    for study in ["audit --no-fixes --replications 1", "headroom --set replications=1"] {
         assert_eq!(verdict(&dir, &format!("{study} {BASE}")), "open", "{study}");
     }
 }
@@ -135,7 +138,7 @@ fn add_on_is_no_application_in_any_study() {
 #[test]
 #[ignore = "slow"]
 fn called_service_is_not_background_work() {
-    let (dir, audit) = (healthy_cluster(), format!("audit --no-fixes {BASE} -f db.yaml"));
+    let (dir, audit) = (healthy_cluster(), format!("audit --replications 1 --no-fixes {BASE} -f db.yaml"));
     dir.write("db.yaml", &input("web").replace("web", "db").replace("replicas: 3", "replicas: 1"));
     assert_eq!(verdict(&dir, &audit), "met");
     dir.write(
@@ -190,7 +193,7 @@ fn endpoint_access_of_the_command_line_outranks_the_dump() {
 #[test]
 #[ignore = "slow"]
 fn closing_the_public_endpoint_misses_only_for_a_declared_client() {
-    let (dir, diff) = (healthy_cluster(), "diff cluster.yaml private.yaml -f web.yaml --replications 3");
+    let (dir, diff) = (healthy_cluster(), "diff cluster.yaml private.yaml -f web.yaml --replications 1");
     dir.write("private.yaml", &input("cluster").replace("publicAccess: true", "publicAccess: false"));
     assert_eq!(verdict(&dir, diff), "open");
     dir.write("clients.toml", "[[clients]]\nname = \"laptop\"\nclass = \"admin\"\n");

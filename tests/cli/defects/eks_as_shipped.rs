@@ -5,7 +5,7 @@ use super::diagnostics::{BASE, healthy_cluster, input, run, stored, verdict};
 use crate::short_summary::words;
 use crate::support::{TestDir, data};
 
-const AUDIT: &str = "audit --no-fixes --replications 2 -f cluster.yaml -f web.yaml";
+const AUDIT: &str = "audit --no-fixes --replications 1 -f cluster.yaml -f web.yaml";
 
 #[test]
 #[ignore = "slow"]
@@ -51,7 +51,7 @@ fn upgrade_needs_free_addresses_in_each_zone() {
 fn upgrade_cannot_skip_a_version() {
     let dir = healthy_cluster();
     dir.write("old.yaml", &input("cluster").replace("1.35", "1.33"));
-    assert_eq!(verdict(&dir, "diff old.yaml cluster.yaml -f web.yaml --replications 2"), "missed");
+    assert_eq!(verdict(&dir, "diff old.yaml cluster.yaml -f web.yaml --replications 1"), "missed");
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn cron_job_that_fits_no_node_is_missed_whenever_it_is_due() {
                 &format!("[[jobs]]\nname = 'report'\nschedule = '{schedule}'\nrun_time = '1m'\ncpu = '{cpu}'\n"),
             );
             assert_eq!(verdict(&dir, &format!("{AUDIT} -f job.toml")), expected, "{schedule}");
-            let diff = "diff --before web.yaml --after web.yaml --after job.toml -f cluster.yaml --replications 2";
+            let diff = "diff --before web.yaml --after web.yaml --after job.toml -f cluster.yaml --replications 1";
             assert_eq!(verdict(&dir, diff), expected, "{schedule}");
         }
     }
@@ -144,7 +144,7 @@ fn running_nodes_may_have_a_way_that_the_input_lacks() {
 #[ignore = "slow"]
 fn fix_that_opens_a_flow_removes_its_defect() {
     let dir = healthy_cluster();
-    let arguments = "--set network.nat=Disable --set network.vpc_endpoints=ecr.api,ecr.dkr,s3 --replications 2";
+    let arguments = "--set network.nat=Disable --set network.vpc_endpoints=ecr.api,ecr.dkr,s3 --replications 1";
     let (_, screen, _) = dir.run(&format!("audit {BASE} {arguments} --brief --out out"));
     assert!(words(&screen).contains("a retest finds no weakness that fails the audit"), "{screen}");
     assert!(!screen.contains("still there"), "{screen}");

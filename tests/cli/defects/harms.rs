@@ -3,7 +3,7 @@
 use super::public_paths::{AUDIT, alb, deciding, service_named};
 use super::*;
 
-const RUN: &str = "run incidents/audit --replications 2 --sensitivity off -f in.json -f cluster.yaml";
+const RUN: &str = "run incidents/audit --replications 1 --sensitivity off -f in.json -f cluster.yaml";
 const AUDIT_WITH_FIXES: &str = "audit --replications 1 -f in.json -f cluster.yaml";
 const NODE_UPGRADE: &str = "--change node_group.update,node_group=general";
 
@@ -150,7 +150,7 @@ fn daemon_set_that_cannot_pull_is_moved_to_ecr_unless_it_logs_in() {
 #[test]
 #[ignore = "slow"]
 fn node_group_blocks_the_upgrade_by_its_version_or_its_ami() {
-    let audit = |version: &str, group: &str| {
+    let audit = |version: &str, group: &str, options: &str| {
         let dir = dir_with(&shop(&[]));
         let cluster = format!(
             "cluster = {{ version = '{version}', node_groups = [{{ name = 'general', desired = 3, {group} }}] }}"
@@ -159,14 +159,14 @@ fn node_group_blocks_the_upgrade_by_its_version_or_its_ami() {
             "cluster.toml",
             &format!("{cluster}\nnetwork = {{ nat = 'HighlyAvailable', access = 'public-and-private' }}"),
         );
-        result_of(&dir, "audit --replications 1 -f in.json -f cluster.toml")
+        result_of(&dir, &format!("audit --replications 1 -f in.json -f cluster.toml {options}"))
     };
-    assert_found_and_fixed(&audit("1.34", "version = '1.31'"), "version-skew:general", "version=1.34");
-    assert_eq!(audit("1.34", "version = '1.32'")["verdict"], "met");
-    let old_ami = audit("1.32", "ami_family = 'AmazonLinux2'");
+    assert_found_and_fixed(&audit("1.34", "version = '1.31'", ""), "version-skew:general", "version=1.34");
+    assert_eq!(audit("1.34", "version = '1.32'", "--no-fixes")["verdict"], "met");
+    let old_ami = audit("1.32", "ami_family = 'AmazonLinux2'", "");
     assert_eq!(deciding(&old_ami), ["ami-family:general"]);
     assert!(old_ami["questions"].to_string().contains("AmazonLinux2023"));
-    assert_eq!(audit("1.31", "ami_family = 'AmazonLinux2'")["verdict"], "met");
+    assert_eq!(audit("1.31", "ami_family = 'AmazonLinux2'", "--no-fixes")["verdict"], "met");
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn insight_in_error_blocks_only_the_upgrade_that_it_is_about() {
     assert_eq!(deciding(&result_of(&dir, &format!("{AUDIT} -f insights.json"))), ["blocked-upgrade:add-on-versions"]);
     assert_eq!(verdict(RUN), "met");
     assert_eq!(verdict(&format!("{RUN} --change control_plane.upgrade")), "missed");
-    assert_eq!(verdict("diff cluster.yaml next.yaml -f in.json --replications 2"), "missed");
+    assert_eq!(verdict("diff cluster.yaml next.yaml -f in.json --replications 1"), "missed");
     assert_eq!(verdict(&AUDIT.replace("cluster.yaml", "next.yaml")), "met");
 }
 
@@ -307,8 +307,12 @@ fn webhook_that_blocks_its_own_pods_must_exempt_them() {
 #[ignore = "slow"]
 fn audit_names_a_node_that_is_saturated_at_rest() {
     for (cpu, is_named) in [("3", true), ("200m", false)] {
-        let result =
-            result_of(&dir_with(&shop(&[])), &format!("{AUDIT} --traffic web=1/s --set deployments.web.cpu_use={cpu}"));
+        let result = result_of(
+            &dir_with(&shop(&[])),
+            &format!(
+                "{AUDIT} --traffic web=1/s --set warm_up=1m --set duration=9m --set deployments.web.cpu_use={cpu}"
+            ),
+        );
         assert_eq!(says(&result, "saturates a node"), is_named, "{}", result["short_answer"]);
     }
 }

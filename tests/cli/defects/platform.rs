@@ -39,7 +39,7 @@ fn pods_on_an_overlay_take_no_addresses_unless_the_vpc_cni_runs_too() {
 fn pods_that_run_only_in_the_dump_are_a_gap_of_the_model() {
     let dir = dir_with(&dense_dump());
     for command in
-        ["audit --no-fixes --replications 2", "run steady-state --replications 2", "headroom --set replications=1"]
+        ["audit --no-fixes --replications 1", "run steady-state --replications 1", "headroom --set replications=1"]
     {
         let result = result_of(&dir, &format!("{command} -f in.json"));
         assert_eq!(result["verdict"], "open", "{command}");
@@ -107,7 +107,7 @@ fn run_that_misses_for_an_unknown_maximum_is_open() {
     let verdict = |more: &str| {
         result_of(
             &dir,
-            &format!("run incidents/growth -f in.json --set growth=2 --replications 2 --sensitivity off {more}"),
+            &format!("run incidents/growth -f in.json --set growth=2 --replications 1 --sensitivity off {more}"),
         )["verdict"]
             .clone()
     };

@@ -3,6 +3,7 @@
 use super::*;
 
 pub(super) const AUDIT: &str = "audit --no-fixes --replications 1 -f in.json -f cluster.yaml";
+const RUN: &str = "run steady-state --replications 1 --sensitivity off -f cluster.yaml -f in.json";
 
 fn ingress(class: &str, service: &str, port: Value) -> Value {
     let backend = json!({ "service": { "name": service, "port": port } });
@@ -410,7 +411,7 @@ fn cluster_without_an_application_is_open_and_has_no_example_pods() {
     (add_on["metadata"]["namespace"], add_on["spec"]["replicas"]) = (json!("kube-system"), json!(1));
     let dir = dir_with(&[add_on]);
     for command in
-        ["audit --replications 2 -f cluster.yaml", AUDIT, "headroom --set replications=1 -f in.json -f cluster.yaml"]
+        ["audit --replications 1 -f cluster.yaml", AUDIT, "headroom --set replications=1 -f in.json -f cluster.yaml"]
     {
         let result = result_of(&dir, command);
         assert_eq!(result["verdict"], "open", "{command}");
@@ -442,7 +443,7 @@ fn stand_in_fits_the_workloads_and_only_their_own_weaknesses_decide() {
 #[ignore = "slow"]
 fn one_rendering_accounts_for_one_release() {
     let unread = |objects: Vec<Value>| {
-        let result = result_of(&dir_with(&objects), "headroom --set replications=1 -f in.json -f cluster.yaml");
+        let result = result_of(&dir_with(&objects), RUN);
         let names = result["scope"]["missing"].as_array().expect("a list").iter().map(|it| it["name"].clone());
         names.collect::<Value>()
     };
@@ -548,8 +549,7 @@ fn application_of_plain_manifests_is_read_with_its_whole_directory() {
         let dir = dir_with(&[object("argoproj.io/v1alpha1", "Application", "apps", spec)]);
         write_below(&dir, "k8s/apps/web.json", &deployment().to_string());
         write_below(&dir, "k8s/apps/service.json", &service().to_string());
-        result_of(&dir, &format!("headroom --set replications=1 -f cluster.yaml -f in.json -f {input}"))["verdict"]
-            == "met"
+        result_of(&dir, &format!("{RUN} -f {input}"))["verdict"] == "met"
     };
     assert!(is_read("shop", "k8s/apps"));
     assert!(!is_read("shop", "k8s/apps/web.json"));

@@ -35,7 +35,7 @@ fn audit_of_a_real_snapshot_names_every_broken_workload_and_no_harmless_one() {
         "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: launching}\n\
          spec: {limits: {cpu: 8}, template: {metadata: {labels: {pool: launching}}}}\n",
     );
-    let result = result_of(&dir, &format!("audit -f '{RECORDING}' -f pool.yaml --no-fixes --replications 2"));
+    let result = result_of(&dir, &format!("audit -f '{RECORDING}' -f pool.yaml --no-fixes --replications 1"));
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("weaknesses");
     let statements = weaknesses
         .iter()
@@ -134,7 +134,7 @@ fn diff_fails_only_for_harm_that_is_new() {
     assert_eq!(defects(&unchanged), ["not-ready:shop/web named"]);
     assert_eq!(unchanged["verdict"], "met");
     assert_eq!(
-        defects(&result_of(&dir, "diff healthy.json in.json --scenario zone-outage")),
+        defects(&result_of(&dir, "diff healthy.json in.json --scenario zone-outage --replications 1")),
         ["not-ready:shop/web missed"]
     );
 }

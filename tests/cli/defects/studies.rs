@@ -85,7 +85,7 @@ fn each_figure_comes_from_its_own_worst_zone() {
          cluster.node_groups = [{ name = 'general', desired = 4 }]\n\
          deployments = [{ name = 'web', replicas = 2, node_selector = { 'topology.kubernetes.io/zone' = 'us-east-1d' } }]\n",
     );
-    let run = result_of(&dir, "run zone-outage -f in.toml --sensitivity off");
+    let run = result_of(&dir, "run zone-outage -f in.toml --sensitivity off --replications 3");
     assert_eq!(run["zone"], "us-east-1d");
     assert_ne!(run["short_answer"]["tables"][0]["rows"][0]["cells"][3], "0 s", "the API's time slow");
     let headroom = result_of(&dir, "headroom -f in.toml --traffic web=5/s --set replications=1");

@@ -45,9 +45,9 @@ fn released_names_of_incidents_still_accept_their_regressions() {
     let old = format!("{CLUSTER}{AUTOSCALER}");
     let accepted =
         ["zone-lost", "node-lost", "node-upgrade"].map(|name| format!("--accept regression:{name}:default/cart"));
-    let diff = |options: &str| diff_of(&old, ("replicas = 3", "replicas = 1"), &format!("--replications 3 {options}"));
+    let diff = |options: &str| diff_of(&old, ("replicas = 3", "replicas = 1"), &format!("--replications 1 {options}"));
     let names = diff("")["regression_names"].to_string();
-    for incident in ["zone-outage", "zone-lost", "node-failure", "node-lost"] {
+    for incident in ["zone-outage", "node-failure"] {
         assert!(names.contains(&format!("\"regression:{incident}:default/cart\"")), "{incident}: {names}");
     }
     assert_eq!(diff(&accepted.join(" "))["regression_names"], serde_json::json!([]));

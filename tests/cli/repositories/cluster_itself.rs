@@ -25,8 +25,12 @@ fn weakness_of_the_cluster_is_missed_and_a_well_built_one_has_none() {
 #[ignore = "slow"]
 fn headroom_counts_what_fits_the_groups_and_their_subnets() {
     let repository = Repository::of(&MANAGED);
-    repository.assert_prints("headroom .", &["The node groups allow 12 nodes with 672 pods, and their subnets hold"]);
+    repository.assert_prints(
+        "headroom . --set replications=1",
+        &["The node groups allow 12 nodes with 672 pods, and their subnets hold"],
+    );
     // Three subnets have 251 addresses each, and a full node takes 60.
     repository.replace("network.tf", "3, count.index + 1", "8, count.index + 10");
-    repository.assert_prints("headroom . --var max_size=20", &["but their subnets hold only 12 nodes"]);
+    repository
+        .assert_prints("headroom . --set replications=1 --var max_size=20", &["but their subnets hold only 12 nodes"]);
 }

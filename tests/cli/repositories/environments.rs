@@ -240,7 +240,7 @@ fn with_replicas(files: &[(&str, u32)]) -> Repository {
 #[ignore = "slow"]
 fn production_is_judged_and_the_others_are_named() {
     let repository = with_replicas(&[("dev/web", 1), ("dev/mail", 1), ("production/web", 3), ("staging/web", 1)]);
-    for command in [AUDIT, "run zone-outage --replications 2 --sensitivity off"] {
+    for command in [AUDIT, "run zone-outage --replications 1 --sensitivity off"] {
         let (_, screen, errors) = repository.run(&format!("{command} . --brief"));
         assert!(screen.starts_with("MET"), "{screen}{errors}");
         assert!(words(&screen).contains("environment production (--env also takes dev and staging)"), "{screen}");
@@ -250,10 +250,15 @@ fn production_is_judged_and_the_others_are_named() {
 #[test]
 #[ignore = "slow"]
 fn audit_leads_with_the_worst_environment_that_may_be_production() {
-    for [healthy, weak] in [["blue", "green"], ["green", "blue"], ["prod-eu", "prod-us"], ["prod", "live"]] {
+    for (healthy, weak, fixes) in [
+        ("blue", "green", "--patch fix"),
+        ("green", "blue", "--no-fixes"),
+        ("prod-eu", "prod-us", "--no-fixes"),
+        ("prod", "live", "--no-fixes"),
+    ] {
         let repository = with_replicas(&[(&format!("{healthy}/web"), 3), (&format!("{weak}/web"), 1)]);
         repository.write_in("dev", &[("web.yaml", &workload("web", 4))]);
-        let result = repository.json("audit . --replications 2 --patch fix");
+        let result = repository.json(&format!("audit . --replications 1 {fixes}"));
         assert_eq!(result["verdict"], "missed");
         assert_eq!([&result["environments"][0]["name"], &result["environments"][1]["verdict"]], [weak, "met"]);
         assert!(result["audit"]["weaknesses"][0]["command"].to_string().contains(&format!("--env={weak}")));

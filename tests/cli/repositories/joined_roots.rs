@@ -203,7 +203,7 @@ fn diff_judges_an_edit_of_the_joined_network() {
     }
     assert_eq!(repository.verdict(&format!("{DIFF} old new")), "met");
     repository.write_in("old/network", &[("terraform.tfvars", "")]);
-    repository.assert_prints("diff old new --replications 3", &["MISSED", "network/aws_nat_gateway.main"]);
+    repository.assert_prints("diff old new --replications 1", &["MISSED", "network/aws_nat_gateway.main"]);
 }
 
 #[test]

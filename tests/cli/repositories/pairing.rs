@@ -17,7 +17,7 @@ fn two_clusters(small_type: &str, large_type: &str) -> Repository {
 fn miss_on_one_of_two_clusters_is_open_until_the_pairing_is_stated() {
     let repository = two_clusters("m6i.large", "m6i.2xlarge");
     repository.assert_prints(&format!("{AUDIT} . --brief"), &["OPEN", "builds and shop", "ekssim init"]);
-    assert_eq!(repository.first_word("run zone-outage . --env=builds --replications 2"), "OPEN");
+    assert_eq!(repository.first_word("run zone-outage . --env=builds --replications 1"), "OPEN");
     for (cluster, verdict) in [("builds", "missed"), ("shop", "met")] {
         let stated = format!(
             "exclude = ['*/cluster.yaml', '!{cluster}/*']\n[environments.prod]\ncluster = '{cluster}/cluster.yaml'\npaths = ['manifests']\n"

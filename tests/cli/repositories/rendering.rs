@@ -31,7 +31,7 @@ pub fn chart_with(helm: Option<&str>) -> Repository {
 fn finding_points_to_the_values_file_and_no_key_is_guessed() {
     let repository = chart_with(Some(HELM));
     repository.write_in("", &[("limits.toml", "[service_limits]\nother = \"1m\"\n")]);
-    let (_, out, err) = repository.run("audit . --replications 4 --patch fix --only single-replica --brief");
+    let (_, out, err) = repository.run("audit . --replications 1 --patch fix --only single-replica --brief");
     assert!(out.contains("(./charts/web/values-prod.yaml)"), "{out}{err}");
     assert!(repository.0.read("fix/README.md").contains("the chart has no value that sets"));
     assert!(!repository.0.path().join("fix/manifests.diff").exists());

@@ -12,7 +12,7 @@ fn one_line(screen: &str) -> String {
 #[ignore = "slow"]
 fn first_screen_names_the_cluster_or_says_that_it_is_assumed() {
     let repository = Repository::of(&[("web.yaml", &workload("web", 3))]);
-    let commands = [AUDIT, "run zone-outage --replications 2 --sensitivity off", "size --replications 1"];
+    let commands = [AUDIT, "run zone-outage --replications 1 --sensitivity off", "size --replications 1"];
     for expected in ["an assumed cluster", "cluster shop from infra/cluster.yaml"] {
         for command in commands {
             let (_, screen, errors) = repository.run(&format!("{command} . --brief"));

@@ -195,7 +195,7 @@ fn diff_judges_two_checkouts_with_the_modules_of_either() {
     assert_eq!(repository.verdict("diff old new"), "open");
     repository.install_module("new", "2.1.0");
     repository.assert_prints(
-        "diff old new --replications 3 --format json",
+        "diff old new --replications 1 --format json",
         &["\"verdict\": \"missed\"", "main.tf:6", "only a plan shows replacements and drift"],
     );
 }
@@ -233,7 +233,7 @@ fn diff_passes_only_the_edits_that_change_nothing() {
             configuration_values = jsonencode({ replicaCount = 2, id = uuid() })\n}\n";
         repository.write_in("", &[("old/infra/policy.tf", policy), ("new/infra/policy.tf", policy)]);
         repository.replace(&format!("new/infra/{file}"), old, new);
-        assert_eq!(repository.verdict("diff old new --replications 3"), verdict, "{new}");
+        assert_eq!(repository.verdict("diff old new --replications 1"), verdict, "{new}");
     }
 }
 
@@ -317,7 +317,7 @@ fn diff_tells_a_replacement_from_a_move_and_from_an_unknown_value() {
             repository.write_in(side, &[("infra/random.tf", &keeper)]);
             repository.replace(&format!("{side}/infra/{file}"), text, replacement);
         }
-        assert_eq!(repository.verdict("diff old new --replications 2"), verdict, "{new}");
+        assert_eq!(repository.verdict("diff old new --replications 1"), verdict, "{new}");
     }
 }
 

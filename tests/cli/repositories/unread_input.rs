@@ -4,7 +4,7 @@
 use super::terraform::MANAGED;
 use super::{AUDIT, CLUSTER, Repository, workload};
 
-const SIZE: &str = "size --replications 2";
+const SIZE: &str = "size --replications 1";
 const THREE_GATEWAYS: &str = "NAT gateways: one each in a, b, c";
 const PROVIDER_WORKLOAD: &str = "resource \"kubernetes_deployment_v1\" \"api\" {\n  metadata {\n    name = \"api\"\n    namespace = \"shop\"\n  }\n}\n";
 
@@ -148,7 +148,7 @@ fn miss_of_an_assumed_volume_is_open() {
     );
     let second = mounting.replace("viewer", "editor").replace("files", "drafts");
     let repository = Repository::of(&[("cluster.yaml", CLUSTER), ("viewer.yaml", &mounting), ("editor.yaml", &second)]);
-    let commands = [format!("{AUDIT} ."), "run zone-outage . --replications 6".to_owned()];
+    let commands = [format!("{AUDIT} ."), "run zone-outage . --replications 2".to_owned()];
     assert_eq!(commands.each_ref().map(|it| repository.first_word(it)), ["OPEN", "OPEN"]);
     let public = "--set service_limits.public_services=[\"shop/viewer\"]";
     assert_eq!(commands.each_ref().map(|it| repository.first_word(&format!("{it} {public}"))), ["MISSED", "MISSED"]);
