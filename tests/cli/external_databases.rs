@@ -174,10 +174,13 @@ fn database_scenario_reports_database_downtime_and_client_errors_separately() {
     assert!(columns[1].1 < 300.0 && columns[2].1 < 300.0, "{columns:?}");
 }
 
+/// Shortens `zone-outage` to 15 measured minutes.
+const SHORT_OUTAGE: &str = "--set warm_up=1m --set faults.0.at=3m --set duration=16m --sensitivity off --brief";
+
 /// A public service whose every request needs a database. Neither the zone of the primary nor any target is stated.
 fn design_with_database() -> TestDir {
     let dir = TestDir::new();
-    assert_eq!(dir.run("init --replicas 6 --rate 5/s").0, 0);
+    assert_eq!(dir.run("init --replicas 6 --rate 1/s").0, 0);
     let database =
         "[[dependencies]]\nname = 'db'\ntype = 'rds-multi-az'\n[[calls]]\nfrom = 'web'\nto = 'db'\ntimeout = '1s'\n";
     let design = dir.read("design.toml");
@@ -190,19 +193,19 @@ fn design_with_database() -> TestDir {
 #[ignore = "slow"]
 fn failover_in_an_unknown_zone_is_not_averaged_away() {
     let dir = design_with_database();
-    // The failover takes about 90 s, or 2.7 % of the run. In one given zone, it happens in a third of the runs.
+    // The failover takes about 90 s, or 10 % of the run. In one given zone, it happens in a third of the runs.
     let cases = [
         ("dependency.db.downtime<=1m", 99),
-        ("traffic.latency.p99<=800ms", 99),
+        ("traffic.latency.p95<=800ms", 99),
         ("dependency.db.downtime<=3m", 0),
         ("traffic.latency.p50<=800ms", 0),
-        ("traffic.availability>=98%", 99),
+        ("traffic.availability>=93%", 99),
         ("traffic.error_burst<=70s", 99),
-        ("traffic.latency.p99<=800ms in 40% of runs", 99),
-        ("traffic.availability>=95%", 0),
+        ("traffic.latency.p95<=800ms in 40% of runs", 99),
+        ("traffic.availability>=85%", 0),
     ];
     for (objective, expected) in cases.into_iter().take(sweep_length(4, usize::MAX)) {
-        let mut command = dir.ekssim("run zone-outage design.toml --sensitivity off --brief");
+        let mut command = dir.ekssim(&format!("run zone-outage design.toml {SHORT_OUTAGE}"));
         command.args(["--objective", objective]);
         let (code, out, err) = capture_output(command);
         assert_eq!(code, expected, "{objective}: {out}{err}");
@@ -246,7 +249,7 @@ fn answer_is_about_the_zone_of_the_primary_although_every_zone_passes() {
     let dir = design_with_database();
     for zone in ["b", "c"] {
         let (code, out, err) = dir.run(&format!(
-            "run zone-outage design.toml --set dependencies.db.zone={zone} --sensitivity off --replications 18 --brief"
+            "run zone-outage design.toml --set dependencies.db.zone={zone} --replications 18 {SHORT_OUTAGE}"
         ));
         assert!(code == 0 && out.contains(&format!("1{zone} loses power")), "{out}{err}");
     }

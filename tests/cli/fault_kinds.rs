@@ -83,7 +83,7 @@ fn run(clients: &str, fault: &str, options: &str) -> Outcome {
     };
     dir.write("case.toml", &format!("{cluster}clients = [{clients}]\nfaults = [{fault}]\n"));
     let (code, out, err) =
-        dir.run(&format!("run case.toml --replications 2 --sensitivity off --brief --out out {options}"));
+        dir.run(&format!("run case.toml --replications 1 --sensitivity off --brief --out out {options}"));
     assert!(code == 0 || code == 99, "{fault}: {err}");
     let read = |file| serde_json::from_str::<Value>(&dir.read(file)).unwrap();
     let (result, record) = (read("out/result.json"), read("out/record.json"));

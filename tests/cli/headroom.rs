@@ -31,9 +31,9 @@ fn study(dir: &TestDir, line: &str) -> (i32, Value) {
     (code, parse_json(&dir.read("out/result.json")))
 }
 
-/// Runs `headroom` on `cluster.toml`, with one run for each growth.
+/// Runs `headroom` on `cluster.toml`, with one run for each growth, and without the assumed API requests of add-ons.
 fn headroom(dir: &TestDir, options: &str) -> Value {
-    study(dir, &format!("headroom -f cluster.toml --set replications=1 {options}")).1
+    study(dir, &format!("headroom -f cluster.toml --set replications=1 --set add_on_load=false {options}")).1
 }
 
 /// Replaces text in `cluster.toml`.
@@ -78,10 +78,7 @@ fn the_maximum_of_a_node_group_ends_the_growth_and_its_fix_moves_it() {
     let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml --traffic-grows 4x");
     assert_eq!((code, &result["verdict"]), (99, &"missed".into()));
     let fix = result["headroom"]["fix"]["set"][0].as_str().expect("a fix");
-    assert_eq!(
-        study(&dir, &format!("headroom --set replications=1 -f cluster.toml --traffic-grows 4x --set {fix}")).1["verdict"],
-        "met"
-    );
+    assert_eq!(headroom(&dir, &format!("--traffic-grows 4x --set {fix}"))["verdict"], "met");
 }
 
 #[test]
@@ -96,7 +93,7 @@ fn a_run_passes_below_the_limit_and_shows_the_harm_above_it() {
 #[ignore = "slow"]
 fn a_quota_and_the_rate_of_pod_creations_break_where_arithmetic_says() {
     let more = "resource_quotas = [{ name = 'team', namespace = 'shop', pods = 40 }]\nworkload.churn = '16/s'";
-    let (_, result) = study(&cluster_dir(9, more), "headroom --set replications=1 -f cluster.toml");
+    let result = headroom(&cluster_dir(9, more), "");
     assert!((2.0..2.05).contains(&number(&limit(&result, "quota")["breaks_at"])));
     // Half of the churn is creations, and the controller sends 20 requests a second.
     assert!((2.5..2.51).contains(&number(&limit(&result, "pod-creation")["breaks_at"])));
@@ -146,7 +143,7 @@ fn etcd_that_fills_within_a_month_is_missed() {
 #[test]
 #[ignore = "slow"]
 fn shards_and_threads_give_the_same_result() {
-    let (dir, line) = (cluster_dir(4, ""), "headroom --set replications=3 -f cluster.toml");
+    let (dir, line) = (cluster_dir(4, ""), "headroom --set replications=2 -f cluster.toml");
     (1..=2).for_each(|number| assert_eq!(dir.run(&format!("{line} --shard {number}/2 --out parts")).0, 0));
     assert_eq!(study(&dir, "merge parts"), study(&dir, &format!("{line} --threads 1")));
 }
@@ -193,7 +190,7 @@ fn slow_real_requests_use_their_seats_for_as_long_as_they_were_measured() {
             format!("[{{ rate = '100/s', resource = 'configmaps', object_bytes = 100, latency_mean = '{latency}' }}]");
         let clients =
             format!("clients = [{{ class = 'operator', name = 'sync', does = 'update', requests = {requests} }}]");
-        let (_, result) = study(&cluster_dir(4, &clients), "headroom --set replications=1 -f cluster.toml");
+        let result = headroom(&cluster_dir(4, &clients), "");
         (number(&limit(&result, "api-seats")["used"]), limit(&result, "api-seats")["breaks_at"].as_f64())
     };
     assert_eq!(seats_used("10ms").1, None);

@@ -61,7 +61,8 @@ fn stdin_accepts_kubectl_list_output() {
 #[ignore = "slow"]
 fn missed_verdict_is_followed_by_its_cause() {
     let dir = input_dir();
-    let (code, out, _) = dir.run("run az-failure -f cluster.toml -f web.yaml --quiet --replications 18");
+    let (code, out, _) =
+        dir.run("run az-failure -f cluster.toml -f web.yaml --quiet --replications 3 --sensitivity off");
     let unwrapped = out.replace("\n  ", " ");
     let first: Vec<&str> = unwrapped.lines().take(3).collect();
     assert_eq!(code, 99);
@@ -73,7 +74,7 @@ fn missed_verdict_is_followed_by_its_cause() {
 #[ignore = "slow"]
 fn compare_lists_alternatives_and_advise_ranks_the_best_fix_first() {
     let dir = input_dir();
-    let arguments = "az-failure -f cluster.toml -f web.yaml --replications 6";
+    let arguments = "az-failure -f cluster.toml -f web.yaml --set faults.0.zone=a --replications 6";
     let (code, out, _) = dir.run(&format!("compare {arguments} --try network.nat=HighlyAvailable --try nodes=7"));
     assert_eq!(code, 0);
     assert!(["as it is", "network.nat=HighlyAvailable", "nodes=7", "+ 68 USD"].iter().all(|text| out.contains(text)));

@@ -30,7 +30,10 @@ struct Answer {
 
 /// Runs a command in a directory whose `in.toml` has `scenario` on a small cluster.
 fn answer(command: &str, scenario: &str) -> Answer {
-    let dir = TestDir::new();
+    answer_in(TestDir::new(), command, scenario)
+}
+
+fn answer_in(dir: TestDir, command: &str, scenario: &str) -> Answer {
     dir.write("in.toml", &format!("{CLUSTER}{scenario}"));
     let sensitivity = if command.starts_with("run") && !command.contains("--sens") { "--sensitivity off" } else { "" };
     let (code, out, err) = dir.run(&format!("{command} {sensitivity} --brief --out out"));
@@ -195,7 +198,7 @@ fn headroom_gives_a_process_one_api_server() {
 #[test]
 #[ignore = "slow"]
 fn zone_outage_opens_with_its_clients_and_components() {
-    let run = answer("run zone-outage --replications 18 --set faults.0.zone=a", "");
+    let run = answer_in(TestDir::new().with_pages(), "run zone-outage --replications 18 --set faults.0.zone=a", "");
     for text in [
         "Kubernetes API (admin)",
         "Kubernetes API (kubelets)",
@@ -310,8 +313,9 @@ faults = [{ kind = "http.fault", deployment = "web", abort = "50%", at = "2m", d
 #[test]
 #[ignore = "slow"]
 fn partial_loss_misses_a_default_limit_and_leaves_a_stated_one_open() {
-    let run = |limits: &str| answer("run in.toml --replications 6", &format!("{PUBLIC_WEB}service_limits = {limits}"));
-    let default = run("true");
+    let command = "run in.toml --replications 6";
+    let run = |limits: &str| answer(command, &format!("{PUBLIC_WEB}service_limits = {limits}"));
+    let default = answer_in(TestDir::new().with_pages(), command, &format!("{PUBLIC_WEB}service_limits = true"));
     default.assert_shows("MISSED Some requests to default/web fail, as many as in a full outage of ");
     default.assert_shows("requests served time lost p99 before p99 during default/web");
     default.assert_within("service.web.time_lost", 110.0..=130.0);
@@ -385,9 +389,9 @@ fn diff_is_open_for_a_new_guessed_call_only_if_it_would_decide() {
 #[test]
 #[ignore = "slow"]
 fn stated_limit_on_time_lost_applies_to_a_guessed_callee_with_or_without_a_rate() {
-    let run =
-        "run zone-outage -f 3.toml --set service_limits.time_lost.other=2s --replications 6 --sensitivity off --brief";
-    for rate in ["", "--traffic web=5/s"] {
+    let run = "run zone-outage -f 3.toml --set service_limits.time_lost.other=2s --set duration=20m --replications 6 \
+               --sensitivity off --brief";
+    for rate in ["", "--traffic web=2/s"] {
         let (_, out, _) = guessed_backends().run(&format!("{run} {rate}"));
         assert!(out.starts_with("MISSED  If a zone fails, some requests to default/back fail"), "{out}");
     }

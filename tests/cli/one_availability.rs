@@ -68,7 +68,7 @@ impl Answer {
 
 fn design() -> TestDir {
     let dir = TestDir::new();
-    dir.run("init --zones 3 --replicas 12 --cpu 500m --memory 1Gi --rate 50/s --p99 200ms");
+    dir.run("init --zones 3 --replicas 12 --cpu 500m --memory 1Gi --rate 5/s --p99 200ms");
     dir
 }
 
@@ -132,11 +132,11 @@ fn reuse_of_connections_is_named_if_it_decides() {
         deployments = [{ name = "web", replicas = 6, spread_zones = true }, { name = "api", replicas = 6, spread_zones = true }]
         calls = [{ from = "web", to = "api" }]
         load_balancers = [{ name = "web" }]
-        traffic = [{ name = "web", rate = "20/s" }]
+        traffic = [{ name = "web", rate = "2/s" }]
         faults = [{ kind = "zone.power_loss", zone = "a", at = "3m", duration = "20m" }]
         objectives = { "traffic.availability" = ">= 95%" }
     "#;
-    Answer::of(scenario, "")
+    Answer::of(scenario, "--replications 6 --sensitivity auto")
         .assert_says(r#"connections is assumed to be "pooled". If it is "per-request", the verdict is MISSED"#);
 }
 

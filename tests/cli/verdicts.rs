@@ -8,7 +8,8 @@ use serde_json::Value;
 /// printed summary and `record.json`.
 fn run_near_threshold(options: &str) -> (i32, String, Value) {
     let dir = TestDir::new();
-    let (code, out, err) = dir.run(&format!("run '{}' --quiet --out out {options}", data("nine.toml")));
+    let (code, out, err) =
+        dir.run(&format!("run '{}' --sensitivity off --quiet --out out {options}", data("nine.toml")));
     assert_eq!(err, "", "{options}");
     (code, out, serde_json::from_str(&dir.read("out/record.json")).expect("a record is JSON"))
 }

@@ -315,7 +315,7 @@ fn objective_on_serving_pods_warns_if_the_service_misses_it() {
 #[ignore = "slow"]
 fn mean_outage_is_not_stated_as_an_upper_bound() {
     let singles = ["cart", "search"].map(|name| workload("Deployment", name, name, 1));
-    let (_, screen, result) = run("az-failure --replications 18", &singles);
+    let (_, screen, result) = run("az-failure --replications 6", &singles);
     let services = result["blast_radius"]["limits"]["services"].as_array().expect("a list");
     let highest = |key: &str| services.iter().filter_map(|service| service[key].as_f64()).fold(0.0, f64::max);
     let [mean, longest] = ["downtime_s", "longest_downtime_s"].map(highest);

@@ -5,7 +5,8 @@ use crate::support::TestDir;
 use serde_json::Value;
 
 fn measured(keys: &str, options: &str) -> Value {
-    headroom(&cluster_dir(40, &format!("measured_api = {{ source = 'a test', {keys} }}")), options)
+    let dir = cluster_dir(40, &format!("measured_api = {{ source = 'a test', {keys} }}"));
+    headroom(&dir, &format!("--set add_on_load=true {options}"))
 }
 
 #[test]

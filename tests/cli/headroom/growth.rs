@@ -14,10 +14,10 @@ fn with_web(max_nodes: u32, keys: &str) -> TestDir {
 fn an_hpa_keeps_its_maximum_and_breaks_when_those_pods_are_overloaded() {
     let dir = with_web(
         60,
-        "cpu_limit = '1', hpa_max = 30, hpa_target = '70%', cpu_per_request = '100ms', service_time = '120ms'",
+        "cpu_limit = '1', hpa_max = 30, hpa_target = '70%', cpu_per_request = '400ms', service_time = '480ms'",
     );
-    // 30 cores serve 300 requests a second.
-    assert_first_limit(&dir, "--traffic web=120/s", "missed", "hpa", 2.2..2.52);
+    // 30 cores serve 75 requests a second.
+    assert_first_limit(&dir, "--traffic web=30/s", "missed", "hpa", 2.2..2.52);
 }
 
 #[test]
@@ -158,7 +158,10 @@ fn coredns_follows_its_measured_counters_and_its_autoscaling() {
         dir.write("eks.yaml", &format!("{head}\n{group}\n{add_on}\n"));
         dir.write("web.toml", &format!("{}measured_dns.queries = '34000/s'", super::WEB));
         (1.0 / number(
-            &limit(&study(&dir, "headroom --set replications=1 -f eks.yaml -f web.toml").1, "coredns")["used"],
+            &limit(
+                &study(&dir, "headroom --set replications=1 --set add_on_load=false -f eks.yaml -f web.toml").1,
+                "coredns",
+            )["used"],
         ))
         .round()
     };

@@ -5,6 +5,8 @@ use super::*;
 const NODES: &str = "cluster.node_groups = [{ name = 'general', instance_type = 'm6i.xlarge', desired = 6 }]";
 /// Twelve pods serve 10 requests a second each.
 const TWELVE_PODS: &str = "replicas = 12, cpu = '250m', workers = 4, service_time = 'exponential(400ms)'";
+/// Three such pods, which 15 requests a second keep half busy.
+const THREE_PODS: &str = "replicas = 3, cpu = '250m', workers = 4, service_time = 'exponential(400ms)'";
 /// A pod serves 20 requests a second, and the HPA keeps it half busy.
 const AUTOSCALED: &str = "replicas = 4, cpu = '1', cpu_limit = '1', service_time = '60ms', cpu_per_request = '50ms', \
     hpa_min = 2, hpa_max = 16, hpa_target = '50%'";
@@ -50,7 +52,7 @@ fn growth_as_configured_agrees_with_queueing_theory() {
 #[test]
 #[ignore = "slow"]
 fn growth_beyond_the_replicas_is_missed_and_its_fix_adds_some() {
-    let dir = service_dir(TWELVE_PODS, 60, "normal_operation.p99 = '3s'");
+    let dir = service_dir(THREE_PODS, 15, "normal_operation.p99 = '3s'");
     let result = headroom(&dir, "--traffic-grows 3x");
     assert_eq!(
         (&result["verdict"], &result["headroom"]["adds_replicas_to"]),
@@ -103,8 +105,8 @@ fn missed_step_gets_a_fix_that_takes_it() {
 fn hpa_that_ignores_the_load_adds_no_growth_and_an_unknown_metric_is_open() {
     let verdict = |metric: &str, options| {
         let web =
-            format!("{TWELVE_PODS}, memory_used = '50Mi', hpa_min = 12, hpa_max = 50, hpa_metrics = [{{ {metric} }}]");
-        headroom(&service_dir(&web, 60, ""), options)["verdict"].clone()
+            format!("{THREE_PODS}, memory_used = '50Mi', hpa_min = 3, hpa_max = 13, hpa_metrics = [{{ {metric} }}]");
+        headroom(&service_dir(&web, 15, ""), options)["verdict"].clone()
     };
     assert_eq!(verdict("name = 'memory', utilization = '80%'", "--traffic-grows 3x"), "missed");
     assert_eq!(verdict("name = 'orders', type = 'Pods', follows = 'nothing'", "--traffic-grows 3x"), "missed");
@@ -116,8 +118,8 @@ fn hpa_that_ignores_the_load_adds_no_growth_and_an_unknown_metric_is_open() {
 fn guessed_metric_is_on_the_first_screen_and_a_lookalike_is_open() {
     let screen = |name: &str| {
         let metric = format!("name = '{name}', type = 'Pods', average_value = '5'");
-        let web = format!("{TWELVE_PODS}, hpa_min = 12, hpa_max = 24, hpa_metrics = [{{ {metric} }}]");
-        let (_, out, _) = service_dir(&web, 60, "").run("headroom -f cluster.toml --set replications=1 --brief");
+        let web = format!("{THREE_PODS}, hpa_min = 3, hpa_max = 6, hpa_metrics = [{{ {metric} }}]");
+        let (_, out, _) = service_dir(&web, 15, "").run("headroom -f cluster.toml --set replications=1 --brief");
         out.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let guessed = screen("http_requests_per_second");
@@ -164,15 +166,16 @@ fn member_with_a_volume_needs_no_spare_node_and_does_not_fill_its_own() {
 #[test]
 #[ignore = "slow"]
 fn size_adds_the_replicas_that_a_lost_zone_needs_and_offers_fewer() {
-    let size =
-        |rate| study(&service_dir(TWELVE_PODS, rate, ""), "size -f cluster.toml --replications 1 --nodes 2..6").1;
-    // Ten pods serve 90 requests a second with a margin, and a zone takes five of fifteen.
-    let sets = size(90)["best"]["set"].to_string();
+    let size = |cpu: &str, rate, nodes: &str| {
+        let dir = service_dir(&format!("replicas = 12, cpu = '{cpu}', workers = 4, service_time = '2s'"), rate, "");
+        study(&dir, &format!("size -f cluster.toml --replications 1 --nodes {nodes}")).1
+    };
+    // Ten pods serve 18 requests a second with a margin, and a zone takes five of fifteen.
+    let sets = size("250m", 18, "4..6")["best"]["set"].to_string();
     assert!(sets.contains("web.replicas=15"), "{sets}");
-    let enough = size(60);
+    let enough = size("250m", 12, "2..6");
     assert!(!enough["best"]["set"].to_string().contains("replicas") && enough["fewer_replicas"].is_null(), "{enough}");
-    let dir = service_dir(&TWELVE_PODS.replace("250m", "1"), 10, "");
-    let idle = study(&dir, "size -f cluster.toml --replications 1 --nodes 2..6").1;
+    let idle = size("1", 2, "2..6");
     assert!(number(&idle["fewer_replicas"]["usd_a_month"]) < number(&idle["best"]["usd_a_month"]), "{idle}");
 }
 

@@ -3,10 +3,14 @@
 use super::{numbered, part};
 use crate::support::TestDir;
 
+/// Ends `zone-outage` once the wiki has exceeded its limit of 10 minutes.
+const SHORT: &str = "--set faults.0.at=6m --set duration=20m";
+
 fn screen(command: &str) -> String {
     let dir = TestDir::new();
     dir.write("wiki.yaml", include_str!("../../data/unfixable-wiki.yaml"));
-    let (code, printed, errors) = dir.run(&format!("{command} -f wiki.yaml --brief"));
+    let sets = if command.contains("zone-outage") { SHORT } else { "" };
+    let (code, printed, errors) = dir.run(&format!("{command} {sets} -f wiki.yaml --brief"));
     assert!(matches!(code, 0 | 99), "{command}: {errors}");
     printed
 }

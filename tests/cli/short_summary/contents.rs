@@ -42,7 +42,7 @@ fn sweep_that_misses_everywhere_gives_the_cause() {
 #[test]
 #[ignore = "slow"]
 fn full_comparison_keeps_what_the_alternative_leaves_down() {
-    let screen = screen("compare zone-outage . --try network.nat=HighlyAvailable --replications 6");
+    let screen = screen("compare zone-outage . --try network.nat=HighlyAvailable --replications 6 --set duration=25m");
     assert!(screen.contains("Without a change, shop/storefront can be down for "), "{screen}");
     assert!(screen.contains("A limit is still exceeded with \"network.nat=HighlyAvailable\""), "{screen}");
     // The table says for how long.

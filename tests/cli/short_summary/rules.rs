@@ -16,6 +16,8 @@ managedNodeGroups: [{ name: general, instanceType: m5.large, desiredCapacity: 6,
 ";
 const NAMESPACE: &str = "customer-notification-platform";
 const FILES: &str = "-f cluster.yaml -f apps.yaml";
+/// Ends `zone-outage` once the lost pods have been replaced.
+const SHORT: &str = "--set faults.0.at=6m --set duration=18m";
 
 /// The names differ only in their middle, where a shortened name would lose the difference.
 fn name(number: usize) -> String {
@@ -81,7 +83,7 @@ fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
     (answer, words.join(" "))
 }
 
-fn check_every_study(dir: &TestDir) {
+fn check_every_study(dir: &TestDir, outage_sets: &str) {
     for command in [
         "run zone-outage --replications 2 --sensitivity off",
         "run rollout --replications 2 --sensitivity off",
@@ -93,7 +95,8 @@ fn check_every_study(dir: &TestDir) {
         "availability --target 99.9% --replications 1",
         "calibrate zone-outage 9m --replications 2",
     ] {
-        let (answer, _) = checked_answer(dir, &format!("{command} {FILES}"));
+        let sets = if command.contains("zone-outage") { outage_sets } else { "" };
+        let (answer, _) = checked_answer(dir, &format!("{command} {sets} {FILES}"));
         assert!(answer["next_command"].as_str().is_none_or(|next| next.contains(FILES)), "{command}: {answer}");
     }
     let (diff, _) =
@@ -104,7 +107,7 @@ fn check_every_study(dir: &TestDir) {
 #[test]
 #[ignore = "slow"]
 fn size_marks_the_size_of_today_and_gives_the_outage_that_no_size_prevents() {
-    let command = format!("size zone-outage --nodes 6..6 --replications 2 {FILES}");
+    let command = format!("size zone-outage --nodes 6..6 --replications 2 {SHORT} {FILES}");
     let (_, screen) = checked_answer(&cluster_with_services(2), &command);
     assert!(screen.contains("(today)") && screen.contains(&format!("{} is down for ", name(1))), "{screen}");
 }
@@ -112,20 +115,20 @@ fn size_marks_the_size_of_today_and_gives_the_outage_that_no_size_prevents() {
 #[test]
 #[ignore = "slow"]
 fn size_for_growth_suggests_no_command_that_would_leave_the_growth_out() {
-    let command = format!("size zone-outage --nodes 3..6 --replications 2 --traffic-grows 2x {FILES}");
+    let command = format!("size zone-outage --nodes 3..6 --replications 2 --traffic-grows 2x {SHORT} {FILES}");
     assert_eq!(checked_answer(&cluster_with_services(2), &command).0["next_command"], Value::Null);
 }
 
 #[test]
 #[ignore = "slow"]
 fn every_study_of_a_small_cluster_follows_the_rules() {
-    check_every_study(&cluster_with_services(2));
+    check_every_study(&cluster_with_services(2), SHORT);
 }
 
 #[test]
 #[ignore = "many runs at full size"]
 fn long_sweep_every_study_of_a_large_cluster_follows_the_rules() {
-    check_every_study(&cluster_with_services(24));
+    check_every_study(&cluster_with_services(24), "");
 }
 
 #[test]
@@ -162,7 +165,7 @@ fn next_commands_lead_from_a_miss_to_its_patch() {
 #[ignore = "slow"]
 fn name_of_a_remedy_lists_every_workload() {
     let dir = cluster_with_public_services(12, 12);
-    checked_answer(&dir, &format!("advise zone-outage {FILES} --replications 2"));
+    checked_answer(&dir, &format!("advise zone-outage {FILES} {SHORT} --replications 2"));
     let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
     let remedy = &result["remedies"][0];
     let objects = remedy["objects"].as_array().expect("objects");
@@ -185,7 +188,7 @@ fn benchmark_shows_every_architecture() {
 fn chance_of_a_miss_counts_the_runs_after_the_objective_was_decided() {
     let dir = cluster_with_services(2);
     let limits = "--set service_limits.public=1h --set service_limits.other=1h";
-    dir.run(&format!("run zone-outage {FILES} {limits} --replications 6 --sensitivity off --out out"));
+    dir.run(&format!("run zone-outage {FILES} {SHORT} {limits} --replications 6 --sensitivity off --out out"));
     let mut report = reports::Report::from_json(&dir.read("out/record.json")).expect("a record");
     let chance = |report: &reports::Report| {
         let all = reports::verdict(report).objectives;
