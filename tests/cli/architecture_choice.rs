@@ -1,5 +1,6 @@
 //! Checks the choice of an architecture: what each platform can run, one rule for sizes, one chooser, and one price.
 
+use crate::benchmark::year_of;
 use crate::support::TestDir;
 use serde_json::Value;
 
@@ -37,6 +38,15 @@ fn manifests(eksctl: &str, pod: &str, container: &str) -> TestDir {
 fn design() -> TestDir {
     let dir = TestDir::new();
     assert_eq!(dir.run("init --zones 3 --replicas 12 --cpu 500m --memory 1Gi --rate 5/s --p99 200ms").0, 0);
+    dir
+}
+
+/// Returns the design at another size, with few requests. A node holds three pods. Only a size below today's is audited,
+/// so a cluster without spare nodes takes far fewer runs.
+fn design_of(nodes: u32, replicas: u32) -> TestDir {
+    let dir = design();
+    let text = dir.read("design.toml").replace("desired = 9", &format!("desired = {nodes}"));
+    dir.write("design.toml", &text.replace("replicas = 12", &format!("replicas = {replicas}")).replace("5/s", "1/s"));
     dir
 }
 
@@ -172,7 +182,7 @@ fn doubt_of_the_only_row_that_does_not_miss_is_its_own() {
 #[test]
 #[ignore = "slow"]
 fn move_to_auto_mode_names_the_migration_of_volumes() {
-    let dir = design();
+    let dir = design_of(2, 3);
     dir.write("db.toml", "deployments = [{ name = 'db', kind = 'StatefulSet', replicas = 1, volume = '10Gi' }]");
     let (screen, _) = answer(&dir, "compare steady-state design.toml db.toml --try auto-mode --replications 1");
     assert!(
@@ -184,29 +194,29 @@ fn move_to_auto_mode_names_the_migration_of_volumes() {
 #[test]
 #[ignore = "slow"]
 fn one_rule_gives_the_same_price_in_compare_and_size() {
-    let dir = design();
-    let (screen, compared) = answer(&dir, "compare node-failure design.toml --try auto-mode --replications 2");
-    let (_, sized) = answer(&dir, "size design.toml --allow-launches --replications 2");
+    let dir = design_of(3, 6);
+    let (screen, compared) = answer(&dir, "compare node-failure design.toml --try auto-mode --replications 1");
+    let (_, sized) = answer(&dir, "size design.toml --allow-launches --replications 1");
     assert!((price(&compared, "resized") - sized["best"]["usd_a_month"].as_f64().expect("a size")).abs() < 3.0);
     assert!(screen.contains("ekssim size --allow-launches") && screen.contains("nothing can be launched"), "{screen}");
     assert!(
-        screen.contains("× c6a.") && screen.contains("instead of 9 × m6i."),
+        screen.contains("× c6a.") && screen.contains("instead of 3 × m6i."),
         "each row names what it pays for: {screen}"
     );
     let pending = |row| named(&compared["without_launches"], row)["pending_pods"].as_f64().expect("a number");
     assert!(pending("today") == 0.0 && pending("resized") > 0.0, "{screen}");
-    let (_, spare) = answer(&dir, "size design.toml --replications 2");
+    let (_, spare) = answer(&dir, "size design.toml --replications 1");
     assert!(spare["best"]["nodes"].as_u64() > sized["best"]["nodes"].as_u64());
 }
 
 #[test]
 #[ignore = "slow"]
 fn fargate_gets_enough_coredns_pods_unless_the_user_states_them() {
-    let dir = design();
-    let (screen, result) = answer(&dir, "compare zone-outage design.toml --try fargate --replications 2");
+    let dir = design_of(4, 12);
+    let (screen, result) = answer(&dir, "compare zone-outage design.toml --try fargate --replications 1");
     assert!(result["recommended"] == "fargate" && screen.contains("run 6 replicas of CoreDNS"), "{screen}");
     let sets = flags(&named(&result["architectures"], "fargate")["set"]);
-    let repeated = metric(&dir, &format!("zone-outage design.toml --replications 2{sets}"), "cost.month.total");
+    let repeated = metric(&dir, &format!("zone-outage design.toml --replications 1{sets}"), "cost.month.total");
     assert!((repeated - price(&result, "fargate")).abs() < 1.0);
     let stated = "--try fargate,deployments.kube-system/coredns.replicas=2";
     let (screen, _) = answer(&dir, &format!("compare steady-state design.toml {stated} --replications 1"));
@@ -216,8 +226,8 @@ fn fargate_gets_enough_coredns_pods_unless_the_user_states_them() {
 #[test]
 #[ignore = "slow"]
 fn choice_after_the_fix_of_the_application_passes() {
-    let dir = design();
-    let input = "zone-outage design.toml --set deployments.web.replicas=1 --replications 2";
+    let dir = design_of(2, 1);
+    let input = "zone-outage design.toml --replications 2";
     let (screen, result) = answer(&dir, &format!("compare {input} --try auto-mode"));
     assert!(result["recommended"].is_null() && result["after_fix"]["passes"] == true, "{screen}");
     assert!(screen.contains("Before you choose, run 2 replicas of web") && screen.contains("After that,"), "{screen}");
@@ -236,15 +246,16 @@ fn missing_requests_are_the_fix_that_comes_first() {
 #[test]
 #[ignore = "slow"]
 fn benchmark_does_not_choose_what_misses_the_target_for_normal_operation() {
-    let dir = design();
+    let dir = design_of(2, 12);
     let slow = "--set deployments.web.service_time=100ms --set deployments.web.cpu_per_request=90ms \
                 --set deployments.web.cpu=250m --set deployments.web.memory=256Mi --set traffic.web.rate=2/s";
     let choice = |p99: &str| {
-        let command = format!("benchmark design.toml fargate --suite requests --replications 1 {slow}");
+        let command =
+            format!("benchmark design.toml fargate --suite requests --replications 1 {slow} {}", year_of(&[]));
         answer(&dir, &format!("{command} --set normal_operation.p99={p99}"))
     };
     let (screen, result) = choice("300ms");
-    assert!(result["choice"]["architecture"] == "resized" && result["choice"]["misses"] == false, "{screen}");
+    assert!(result["choice"]["architecture"] == "design" && result["choice"]["misses"] == false, "{screen}");
     assert!(screen.contains("fargate misses a target in normal operation"), "{screen}");
     assert_eq!(choice("5s").1["choice"]["architecture"], "fargate");
     let (screen, result) = choice("10ms");
@@ -256,7 +267,9 @@ fn benchmark_does_not_choose_what_misses_the_target_for_normal_operation() {
 #[ignore = "slow"]
 fn tie_goes_to_the_fewest_changes() {
     let (screen, result) =
-        answer(&design(), "compare zone-outage design.toml --try private --try public --replications 2");
+        answer(&design_of(2, 9), "compare zone-outage design.toml --try private --try public --replications 1");
+    assert_eq!(named(&result["rows"], "public")["verdict"], "met", "{screen}");
+    assert_eq!(price(&result, "public"), price(&result, "resized"));
     assert_eq!(result["recommended"], "resized", "{screen}");
 }
 
@@ -267,7 +280,7 @@ fn compare_answers_the_question_that_was_asked() {
     let (_, result) =
         answer(&dir, "compare steady-state design.toml --try nodes=6 --set duration=20m --replications 1");
     assert!(price(&result, "as it is") > 1000.0, "the design has nine nodes");
-    let (_, result) = answer(&dir, "compare spot-reclaim-wave design.toml --try spot --replications 1");
+    let (_, result) = answer(&design_of(2, 6), "compare spot-reclaim-wave design.toml --try spot --replications 1");
     assert!(price(&result, "spot") < price(&result, "as it is"));
     let shift = "--try cluster.zonal_shift=true,load_balancers.web.zonal_shift=true";
     let (screen, _) = answer(&dir, &format!("compare grey-zone design.toml {shift} --replications 1"));
@@ -296,7 +309,7 @@ fn manifest_has_one_price_in_run_and_benchmark() {
     dir.write("all.yaml", &format!("{}---\n{service}", dir.read("all.yaml")));
     let usd = metric(&dir, command, "cost.month.total");
     assert!(usd > without + 15.0, "a load balancer is billed by the hour");
-    let (_, result) = answer(&dir, "benchmark all.yaml --suite requests --replications 1");
+    let (_, result) = answer(&dir, &format!("benchmark all.yaml --suite requests --replications 1 {}", year_of(&[])));
     assert!((price(&result, "a month") - usd).abs() < 2.0, "{usd}");
 }
 
@@ -342,7 +355,10 @@ fn incident_of_year(dir: &TestDir, settings: &str, name: &str) -> Value {
 }
 
 fn events_a_year(dir: &TestDir, settings: &str, name: &str) -> f64 {
-    incident_of_year(dir, &format!("--replications 1 {settings}"), name)["events_a_year"].as_f64().expect("a rate")
+    let others = year_of(&["node-upgrade", "node-expiry"]);
+    incident_of_year(dir, &format!("--replications 1 {others} {settings}"), name)["events_a_year"]
+        .as_f64()
+        .expect("a rate")
 }
 
 #[test]

@@ -25,6 +25,12 @@ const PASSING_AND_FAILING_ARCHITECTURES: [(&str, &str, &str, u32); 8] = [
     ("peak-allow-list", "three-zones", "single-nat", 1),
 ];
 
+/// Returns the options that leave only these incidents in a year. The others are then not simulated.
+pub fn year_of(incidents: &[&str]) -> String {
+    let all = "zone-outage two-zones-lost zone-cut-off no-new-nodes node-failure node-upgrade node-expiry rollout";
+    all.split(' ').filter(|it| !incidents.contains(it)).map(|it| format!(" --rate {it}=0")).collect()
+}
+
 /// Returns whether the mean of `runs` runs meets the objective of a benchmark scenario.
 fn meets_objective(scenario: &str, architecture: &str, runs: u32) -> bool {
     let path =
@@ -62,8 +68,8 @@ fn suite_2_replaces_its_example_app_with_the_given_workloads() {
     assert_eq!(code, 0, "{errors}");
     assert!(shown.contains("front") && !shown.contains("cart"), "{shown}");
 
-    let found =
-        run_study(&dir, "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --replications 1 --out card");
+    let line = "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --set nodes=3 --replications 1";
+    let found = run_study(&dir, &format!("{line} --out card {}", year_of(&[])));
     assert_eq!(
         (found["suite"].as_u64(), found["rows"].as_array().unwrap().len()),
         (Some(2), PASSING_AND_FAILING_ARCHITECTURES.len() + 1)
@@ -97,7 +103,10 @@ fn controller_handover_is_named_as_the_cause_of_lost_requests() {
 #[test]
 #[ignore = "slow"]
 fn suite_3_shows_that_only_a_provisioned_tier_delivers_a_high_churn() {
-    let (_, out, errors) = TestDir::new().run("benchmark standard xl --suite 3 --replications 1 --format json");
+    // The scheduler's rate does not depend on the pods that run already, or on the add-ons.
+    let light = "--set workload.pods_per_node=3 --set add_on_load=false --set duration=50s";
+    let (_, out, errors) =
+        TestDir::new().run(&format!("benchmark standard xl --suite 3 {light} --replications 1 --format json"));
     let result = crate::studies::parse_json(&out);
     let mut rows = result["rows"].as_array().into_iter().flatten();
     let row = rows.find(|row| row["name"].as_str().is_some_and(|name| name.contains("churn 100/s"))).expect(&errors);

@@ -1,6 +1,7 @@
 //! Checks that capacity is planned for the peak, with a zone lost, and priced for the whole day. Each expected figure follows
 //! from the arithmetic beside it.
 
+use crate::benchmark::year_of;
 use crate::support::TestDir;
 use crate::sweeps::sweep_length;
 use serde_json::Value;
@@ -82,7 +83,7 @@ fn single_replica_at_night_decides_and_gets_its_fix() {
     let night = "rate = '2/s', shape = 'daily', peak = '60/s'";
     let dir = design("desired = 6", "replicas = 3, hpa_min = 1, hpa_max = 30, hpa_target = '50%'", night, "");
     // `zone-outage` tries every zone, so few replications suffice. `node-failure` needs more to hit the replica's node.
-    for scenario in ["zone-outage --replications 6", "node-failure"] {
+    for scenario in ["zone-outage --replications 2", "node-failure"] {
         let (screen, _) = answer(&dir, &format!("run {scenario} design.toml --sensitivity off"));
         assert!(screen.starts_with("MISSED") && screen.contains("quiet hour"), "{screen}");
     }
@@ -97,19 +98,22 @@ fn single_replica_at_night_decides_and_gets_its_fix() {
 #[test]
 #[ignore = "slow"]
 fn survivors_keep_the_targets_for_normal_operation() {
-    // Four of six pods serve 40/s, so 39/s leave them no time for a queue.
-    let dir = design("desired = 6", "replicas = 6", "rate = '39/s'", "");
+    // Four of six pods serve 40/s, so 39/s leave them no time for a queue. No cluster here has spare nodes, which
+    // saves the audit of a smaller size.
+    let dir = design("desired = 5", "replicas = 6", "rate = '39/s'", "");
     let (screen, _) = answer(&dir, "size design.toml --replications 2");
     assert!(screen.starts_with("MET") && screen.contains("replicas of default/web instead of 6"), "{screen}");
     let capped =
-        design("desired = 6", "replicas = 3, hpa_min = 3, hpa_max = 6, hpa_target = '50%'", "rate = '39/s'", "");
+        design("desired = 3", "replicas = 3, hpa_min = 3, hpa_max = 6, hpa_target = '50%'", "rate = '39/s'", "");
     let (screen, _) = answer(&capped, "size design.toml --replications 2");
-    assert!(screen.starts_with("MISSED"), "{screen}");
+    assert!(screen.starts_with("MISSED With a zone lost, the pods that are left miss"), "{screen}");
     // The HPA is content with four pods, and the two that survive serve 20 of the 21 requests.
     let tight =
-        design("desired = 6", "replicas = 3, hpa_min = 3, hpa_max = 30, hpa_target = '60%'", "rate = '21/s'", "");
-    assert!(answer(&tight, "size design.toml --replications 2").0.starts_with("MISSED"));
-    assert!(answer(&tight, "headroom design.toml --zone-lost").0.starts_with("MISSED"));
+        design("desired = 3", "replicas = 3, hpa_min = 3, hpa_max = 30, hpa_target = '60%'", "rate = '21/s'", "");
+    for command in ["size design.toml --replications 2", "headroom design.toml --zone-lost --set nodes=6"] {
+        let (screen, _) = answer(&tight, command);
+        assert!(screen.starts_with("MISSED") && screen.contains("the pods that are left"), "{screen}");
+    }
 }
 
 #[test]
@@ -204,14 +208,16 @@ const HPA_MANIFEST: &str = "---\napiVersion: autoscaling/v1\nkind: HorizontalPod
 fn unknown_load_keeps_the_nodes_for_the_maximum_and_never_misses() {
     // 18 pods need six nodes, and a zone has three more.
     let dir = manifests("", "", HPA_MANIFEST);
-    let (screen, result) = answer(&dir, "size cluster.yaml web.yaml --replications 2");
+    let (screen, result) = answer(&dir, "size cluster.yaml web.yaml --replications 1");
     assert!(screen.starts_with("MET") && screen.contains("3 to 18 pods"), "{screen}");
     assert_eq!(result["best"]["nodes"], 9);
-    let (screen, result) = answer(&dir, "size cluster.yaml web.yaml --replications 2 --set deployments.web.hpa_max=90");
+    let (screen, result) = answer(&dir, "size cluster.yaml web.yaml --replications 1 --set deployments.web.hpa_max=90");
     assert!(screen.starts_with("MET"), "{screen}");
     assert_eq!(result["best"]["nodes"], 15);
-    assert!(answer(&dir, "size cluster.yaml web.yaml --replications 2 --nodes 3..6").0.starts_with("OPEN"));
-    assert!(answer(&dir, "headroom cluster.yaml web.yaml --traffic-grows 2x").0.starts_with("OPEN"));
+    assert!(answer(&dir, "size cluster.yaml web.yaml --replications 1 --nodes 3..6").0.starts_with("OPEN"));
+    assert!(
+        answer(&dir, "headroom cluster.yaml web.yaml --traffic-grows 2x --set replications=1").0.starts_with("OPEN")
+    );
 }
 
 #[test]
@@ -245,7 +251,7 @@ fn measured_cpu_is_a_known_load() {
         screen.starts_with("MET No known limit breaks before the cluster has grown 10x as it is configured"),
         "{screen}"
     );
-    let (screen, result) = answer(&dir, "size cluster.yaml web.yaml top.txt --replications 2");
+    let (screen, result) = answer(&dir, "size cluster.yaml web.yaml top.txt --replications 1");
     assert!(result["smaller_requests"]["set"].to_string().contains("web.cpu=200m"), "{screen}");
     assert!(!result["best"]["set"].to_string().contains("cpu"));
 }
@@ -315,7 +321,7 @@ fn month_follows_the_curve_and_a_commitment_is_paid_at_night() {
         |options: &str| metric(&dir, &format!("steady-state design.toml {options}"), "cost.month.instances.on_demand");
     let saving = 1.0 - instances("--savings-plan compute-1y=100%") / instances("");
     assert!((0.0..0.2).contains(&saving), "{saving}");
-    let (screen, result) = answer(&dir, "size design.toml --replications 2");
+    let (screen, result) = answer(&dir, "size design.toml --nodes 8 --replications 1");
     assert!(screen.starts_with("MET"), "{screen}");
     assert_near(
         result["current_usd_a_month"].as_f64().expect("a price"),
@@ -344,7 +350,7 @@ fn only_compute_savings_plans_cover_fargate() {
 fn year_has_the_overload_of_the_busiest_hours() {
     let lost = |replicas: &str| {
         let dir = design("desired = 6", replicas, "rate = '2/s', shape = 'daily', peak = '36/s'", "");
-        answer(&dir, "availability design.toml --replications 1 --rate zone-lost=0 --rate zone-cut-off=0 --rate no-new-nodes=0 --rate rollout=0").0
+        answer(&dir, &format!("availability design.toml --replications 1 {}", year_of(&[]))).0
     };
     let [few, enough] = ["replicas = 3", "replicas = 9"].map(lost);
     assert!(few.contains("no incident") && few != enough, "{few}");

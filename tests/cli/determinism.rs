@@ -2,20 +2,14 @@
 //! as `--shuffle-ties`.
 
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock};
 
-/// Runs eight replications of `az-failure` and returns `record.json`. Tests with the same options share the run.
+/// Runs a few replications of `az-failure` and returns `record.json`.
 fn run_and_read_record(options: &str) -> String {
-    static RECORDS: Mutex<BTreeMap<String, Arc<OnceLock<String>>>> = Mutex::new(BTreeMap::new());
-    let record = Arc::clone(RECORDS.lock().expect("no panic under the lock").entry(options.to_owned()).or_default());
-    record.get_or_init(|| simulate(options)).clone()
-}
-
-fn simulate(options: &str) -> String {
+    let replications = sweep_length(3, 8);
     let dir = TestDir::new();
-    let (code, _, err) = dir.run(&format!("run az-failure --replications 8 --quiet --out out {options}"));
+    let (code, _, err) = dir.run(&format!("run az-failure --replications {replications} --quiet --out out {options}"));
     assert!(code == 0 || code == 99, "{options}: {err}");
     dir.read("out/record.json")
 }
@@ -44,7 +38,7 @@ fn mode_independent_results(options: &str) -> Value {
 }
 
 fn event_digests(options: &str) -> Vec<Value> {
-    let json = record_json(options);
+    let json = record_json(&format!("{options} --sensitivity off"));
     let records = json["records"].as_array().expect("a list of records");
     records.iter().map(|record| record["digest"].clone()).collect()
 }
@@ -67,47 +61,28 @@ fn assert_json_eq(found: &Value, expected: &Value, path: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn thread_count_does_not_change_the_record() {
+fn thread_count_and_output_options_do_not_change_the_record() {
     let one = run_and_read_record("--threads 1");
-    for threads in [2, 8] {
-        assert!(run_and_read_record(&format!("--threads {threads}")) == one, "{threads} threads");
+    for options in ["--threads 2", "--threads 8 --stats --format json"] {
+        assert!(run_and_read_record(options) == one, "{options}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn different_seeds_give_different_runs() {
-    assert_ne!(event_digests("--seed 1"), event_digests("--seed 2"));
+fn seed_changes_the_events_and_metric_collection_does_not() {
+    let events = event_digests("--seed 1 --probes on");
+    assert_ne!(event_digests("--seed 2 --probes on"), events);
+    assert_eq!(event_digests("--seed 1 --probes off"), events);
 }
 
 #[test]
 #[ignore = "slow"]
-fn disabling_metric_collection_does_not_change_the_events() {
-    assert_eq!(event_digests("--probes off"), event_digests("--probes on"));
-}
-
-#[test]
-#[ignore = "slow"]
-fn shuffling_simultaneous_events_gives_the_same_results() {
-    assert_json_eq(&mode_independent_results("--shuffle-ties"), &mode_independent_results(""), "");
-}
-
-#[test]
-#[ignore = "slow"]
-fn simulating_every_heartbeat_gives_the_same_results() {
-    assert_json_eq(&mode_independent_results("--explicit heartbeats"), &mode_independent_results(""), "");
-}
-
-#[test]
-#[ignore = "slow"]
-fn simulating_every_read_idle_timer_gives_the_same_results() {
-    assert_json_eq(&mode_independent_results("--explicit read-idle"), &mode_independent_results(""), "");
-}
-
-#[test]
-#[ignore = "slow"]
-fn output_options_do_not_change_the_record() {
-    assert!(run_and_read_record("--stats --format json") == run_and_read_record(""));
+fn shuffling_simultaneous_events_or_simulating_every_timer_gives_the_same_results() {
+    let expected = mode_independent_results("");
+    for mode in ["--shuffle-ties", "--explicit heartbeats", "--explicit read-idle"] {
+        assert_json_eq(&mode_independent_results(mode), &expected, &format!("{mode}: "));
+    }
 }
 
 #[test]

@@ -6,8 +6,21 @@ use serde_json::Value;
 #[test]
 #[ignore = "slow"]
 fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
+    // Costlier watch events break each tier with fewer writes, and longer slices of CPU time take fewer events.
+    assert_suite_4_breaks_every_tier(
+        "--set api_server.watch_event_cpu=75us --set api_server.watch_batch_cpu=10ms --set api_server.time_slice=200ms",
+    );
+}
+
+#[test]
+#[ignore = "a long sweep"]
+fn long_sweep_suite_4_breaks_every_tier_with_the_default_parameters() {
+    assert_suite_4_breaks_every_tier("");
+}
+
+fn assert_suite_4_breaks_every_tier(options: &str) {
     let dir = TestDir::new().with_pages();
-    let (code, out, errors) = dir.run("benchmark --suite control-plane --format json --out out");
+    let (code, out, errors) = dir.run(&format!("benchmark --suite control-plane {options} --format json --out out"));
     assert_eq!(code, 0, "{errors}");
     assert!(dir.read("out/report.html").matches("<svg").count() >= 4, "each load has a chart");
     let result = crate::studies::parse_json(&out);
@@ -32,13 +45,13 @@ fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
         (3.0..4.5).contains(&(lists[1] / lists[0])) && lists[2] > lists[1],
         "further connections reach more servers: {lists:?}"
     );
-    assert_eq!([3, 4].map(|tier| are_requests_rejected(&dir, simulated[tier], 0.8, 1)), [false; 2]);
+    assert_eq!([3, 4].map(|tier| are_requests_rejected(&dir, options, simulated[tier], 0.8, 1)), [false; 2]);
     // `benches/report/check.py` runs the others.
     for point in [simulated[0], simulated[5]] {
         assert_eq!(point["failure"], "rejected");
-        assert!(!are_requests_rejected(&dir, point, 0.8, 1), "{point}");
+        assert!(!are_requests_rejected(&dir, options, point, 0.8, 1), "{point}");
         // A limit holds in 9 of 10 draws of the connections, so a lucky run serves more.
-        assert!((1..=20).any(|seed| are_requests_rejected(&dir, point, 1.25, seed)), "{point}");
+        assert!((1..=20).any(|seed| are_requests_rejected(&dir, options, point, 1.25, seed)), "{point}");
     }
 }
 
@@ -63,13 +76,13 @@ fn assert_no_curve_falls(result: &Value) {
 }
 
 /// Runs the scenario of a breaking point at `factor` times its load.
-fn are_requests_rejected(dir: &TestDir, point: &Value, factor: f64, seed: u32) -> bool {
+fn are_requests_rejected(dir: &TestDir, options: &str, point: &Value, factor: f64, seed: u32) -> bool {
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
     let mut sets = Vec::from_iter(list(&point["set"]).iter().map(text));
     sets.pop();
     sets.push(format!("clients.0.requests.0.rate={}/s", factor * point["load"].as_f64().expect("a load")));
     dir.run(&format!(
-        "run {} --set {} --seed {seed} --replications 1 --sensitivity off --out run",
+        "run {} {options} --set {} --seed {seed} --replications 1 --sensitivity off --out run",
         text(&point["scenario"]),
         sets.join(" --set ")
     ));

@@ -1,5 +1,6 @@
 //! Tests the figures of suites 1 and 2, and the choice that follows from them.
 
+use super::year_of;
 use crate::output_formats::run_study;
 use crate::support::TestDir;
 use ekssim::studies::Source;
@@ -32,7 +33,10 @@ fn lowest(sample: &Value) -> f64 {
 #[test]
 #[ignore = "slow"]
 fn only_a_case_whose_failed_requests_vary_widely_gets_more_replications() {
-    let result = run_study(&TestDir::new(), "benchmark --suite requests auto-mode");
+    // Every run meets this objective, so that no fix is searched for.
+    let options = "--traffic web=1/s --set objectives=null --objective traffic.availability>=0%";
+    let result =
+        run_study(&TestDir::new(), &format!("benchmark --suite requests auto-mode {options} {}", year_of(&[])));
     let runs = |scenario, figure| samples(&result, scenario, figure)[0]["values"].as_array().expect("runs").len();
     // Auto Mode packs the pods onto few nodes, so the loss of one fails either many requests or none.
     assert_eq!(runs("suite-2/node-lost", "failed requests"), 36);
@@ -62,6 +66,8 @@ fn one_node_loses_a_zone_outage_and_a_copy_does_not_differ() {
     assert_eq!(years[0]["incidents"], years[1]["incidents"]);
     let choice = ["architecture", "decided", "beaten"].map(|key| result["choice"][key].clone());
     assert_eq!(choice, [json!("two-zones"), json!(true), json!([])]);
+    assert_eq!(result["choice"]["misses"], false, "the loss of two zones is too rare to be judged");
+    assert!(!result["short_answer"].to_string().contains("impaired"));
     assert!(!result["warnings"].to_string().contains("does not complete"), "{}", result["warnings"]);
     let page = dir.read("card/report.html");
     let parts = [
@@ -93,7 +99,8 @@ fn assert_compare_pairs_the_runs(dir: &TestDir, mut later: Value) {
 #[test]
 #[ignore = "slow"]
 fn requests_are_judged_by_the_zone_that_has_the_node() {
-    let result = run_study(&TestDir::new(), "benchmark auto-mode --suite requests --replications 2");
+    let line = "benchmark auto-mode --suite requests --traffic web=1/s --replications 2";
+    let result = run_study(&TestDir::new(), &format!("{line} {}", year_of(&[])));
     assert!(lowest(&samples(&result, "suite-2/zone-lost", "time down")[0]) > 200.0);
     assert_eq!(result["rows"][1]["cells"][0]["verdict"], "missed");
     assert_eq!(samples(&result, "suite-2/spot-wave", "time down")[0]["mean"]["text"], "not exposed");

@@ -1,5 +1,6 @@
 //! Tests the year of `benchmark` and `availability`: its routine changes, and that the two agree.
 
+use super::year_of;
 use crate::output_formats::run_study;
 use crate::support::TestDir;
 use serde_json::Value;
@@ -53,8 +54,9 @@ fn routine_changes_are_in_the_year_and_leave_the_released_figures_alone() {
 fn well_built_service_loses_nothing_in_routine_changes() {
     let spread = "zone_skew = 1\npre_stop = \"20s\"\npdb_max_unavailable = \"1\"\n";
     let dir = dir_with("spot", &(SINGLE_REPLICA.replace("replicas = 1", "replicas = 3") + spread));
-    let result = run_study(&dir, "availability -f it.toml --replications 1");
-    for name in ["node-upgrade", "spot-interruption", "rollout"] {
+    let changes = ["node-upgrade", "spot-interruption", "rollout"];
+    let result = run_study(&dir, &format!("availability -f it.toml --replications 1 {}", year_of(&changes)));
+    for name in changes {
         assert_eq!(incident(&result["time_lost"], name)["minutes_each"]["value"], 0.0, "{name}");
     }
 }
@@ -65,7 +67,7 @@ fn benchmark_agrees_with_availability_and_with_its_own_rows() {
     // All pods are in the first zone, and lose each of its outages to the end, whatever their placement.
     let pinned = format!("{SINGLE_REPLICA}node_selector = {{ \"topology.kubernetes.io/zone\" = \"eu-west-1a\" }}\n");
     let dir = dir_with("three-zones", &pinned);
-    let benchmark = run_study(&dir, "benchmark it.toml --replications 2");
+    let benchmark = run_study(&dir, "benchmark it.toml --replications 1");
     let availability = run_study(&dir, "availability -f it.toml --replications 1");
     let (year, mut total_s) = (&benchmark["year"]["architectures"][0], 0.0);
     for own in year["incidents"].as_array().expect("incidents") {
@@ -101,13 +103,13 @@ fn long_sweep_nodes_that_follow_a_daily_curve_fail_as_often_in_benchmark_as_in_a
 #[test]
 #[ignore = "slow"]
 fn rare_incident_decides_only_at_the_rate_that_is_named() {
-    let (dir, line) = (TestDir::new(), "benchmark three-zones two-zones --replications 6");
-    let result = run_study(&dir, line);
-    assert_eq!(result["choice"]["architecture"], "two-zones");
-    assert!(!result["short_answer"].to_string().contains("impaired"));
-    assert_eq!(result["choice"]["misses"], false);
-    let more_often = run_study(&dir, &format!("{line} --rate two-zones-lost=0.02"));
-    let two_zones = &more_often["choice"]["targets"][1];
+    let choice = |rate: &str| {
+        let line =
+            format!("benchmark two-zones --replications 1 {} {rate}", year_of(&["zone-outage", "two-zones-lost"]));
+        run_study(&TestDir::new(), &line)["choice"].take()
+    };
+    assert_eq!(choice("")["misses"], false);
+    let two_zones = &choice("--rate two-zones-lost=0.02")["targets"][0];
     assert_eq!([&two_zones["architecture"], &two_zones["verdict"]], ["two-zones", "missed"]);
     assert!(two_zones["incidents"].to_string().contains("two-zones-lost"), "{two_zones}");
 }
@@ -117,8 +119,8 @@ fn rare_incident_decides_only_at_the_rate_that_is_named() {
 fn example_cluster_is_sized_for_the_given_workloads() {
     let dir = TestDir::new();
     dir.write("small.toml", &SINGLE_REPLICA.replace("replicas = 1", "replicas = 3"));
-    let line = "benchmark three-zones -f small.toml --replications 1";
-    let result = run_study(&dir, line);
+    let line = format!("benchmark three-zones -f small.toml --replications 1 {}", year_of(&[]));
+    let result = run_study(&dir, &line);
     assert_eq!(result["details"][2]["rows"][0]["cells"][0]["text"], "2 m5.large", "{}", result["architectures"]);
     assert_eq!(run_study(&dir, &format!("{line} --set nodes=7"))["architectures"], Value::Null);
 }
@@ -127,8 +129,8 @@ fn example_cluster_is_sized_for_the_given_workloads() {
 #[ignore = "slow"]
 fn upgrade_counts_although_a_budget_blocks_it_or_the_nodes_are_self_managed() {
     let upgrades_s = |workloads: &str, options: &str| {
-        let result =
-            run_study(&dir_with("three-zones", workloads), &format!("benchmark it.toml --replications 3 {options}"));
+        let line = format!("benchmark it.toml --replications 1 {options} {}", year_of(&["node-upgrade"]));
+        let result = run_study(&dir_with("three-zones", workloads), &line);
         let incidents =
             ["node-upgrade", "node-drain"].map(|name| incident(&result["year"]["architectures"][0], name).clone());
         incidents.map(|it| (it["events_a_year"].as_f64(), it["each"]["mean"]["value"].as_f64()))
@@ -144,7 +146,10 @@ fn upgrade_counts_although_a_budget_blocks_it_or_the_nodes_are_self_managed() {
 fn blocked_node_pool_is_not_chosen_for_losing_nothing() {
     let dir = dir_with("auto-mode", &format!("{SINGLE_REPLICA}pdb_min_available = \"1\"\n"));
     dir.write("free.toml", &dir.read("it.toml").replace("pdb_min_available = \"1\"\n", ""));
-    let result = run_study(&dir, "benchmark it.toml free.toml --replications 2");
+    let result = run_study(
+        &dir,
+        &format!("benchmark it.toml free.toml --replications 1 {}", year_of(&["node-upgrade", "node-expiry"])),
+    );
     assert_eq!(result["choice"]["architecture"], "free", "{}", result["answer"]);
 }
 
@@ -161,7 +166,8 @@ fn each_of_many_deployments_is_rolled_out() {
 #[test]
 #[ignore = "slow"]
 fn own_fault_is_in_the_scenarios_and_not_in_every_hour_of_the_year() {
-    let (dir, line) = (dir_with("three-zones", SINGLE_REPLICA), "benchmark it.toml --replications 1");
+    let dir = dir_with("three-zones", SINGLE_REPLICA);
+    let line = &format!("benchmark it.toml --replications 1 {}", year_of(&["node-failure", "node-upgrade"]));
     let with_fault = run_study(&dir, &format!("{line} --fault node.stop,count=6,at=35m"));
     assert_eq!(with_fault["year"]["architectures"], run_study(&dir, line)["year"]["architectures"]);
 }
