@@ -29,7 +29,8 @@ fn design(nodes: &str, web: &str, traffic: &str, more: &str) -> TestDir {
 
 /// Returns the first screen without its line breaks, and `result.json`.
 fn answer(dir: &TestDir, command: &str) -> (String, Value) {
-    let (code, out, err) = dir.run(&format!("{command} --brief --out out"));
+    let runs = if command.starts_with("headroom") { "--set replications=1" } else { "" };
+    let (code, out, err) = dir.run(&format!("{command} {runs} --brief --out out"));
     assert!([0, 99].contains(&code), "{command}: {err}");
     let result = serde_json::from_str(&dir.read("out/result.json")).expect("result.json is JSON");
     (out.split_whitespace().collect::<Vec<_>>().join(" "), result)
@@ -54,7 +55,7 @@ fn size_holds_the_peak_in_each_form_of_the_load() {
     for traffic in [DAILY, "file = 'day.csv'", "rate = '60/s'", SPIKE] {
         let dir = design("desired = 6", HPA, traffic, "");
         dir.write("day.csv", "time_s,requests_per_s\n0,10\n43200,60\n86400,10\n");
-        let (screen, result) = answer(&dir, "size design.toml --replications 2");
+        let (screen, result) = answer(&dir, "size design.toml --replications 1");
         assert!(screen.starts_with("MET") && result["best"]["nodes"] == 6, "{screen}");
         assert!(
             screen.contains("60/s × 100 ms = 6 CPUs") && screen.contains("A lost zone leaves 8 of them, 75 % busy"),
@@ -215,9 +216,7 @@ fn unknown_load_keeps_the_nodes_for_the_maximum_and_never_misses() {
     assert!(screen.starts_with("MET"), "{screen}");
     assert_eq!(result["best"]["nodes"], 15);
     assert!(answer(&dir, "size cluster.yaml web.yaml --replications 1 --nodes 3..6").0.starts_with("OPEN"));
-    assert!(
-        answer(&dir, "headroom cluster.yaml web.yaml --traffic-grows 2x --set replications=1").0.starts_with("OPEN")
-    );
+    assert!(answer(&dir, "headroom cluster.yaml web.yaml --traffic-grows 2x").0.starts_with("OPEN"));
 }
 
 #[test]

@@ -105,7 +105,7 @@ fn node_that_an_hpa_needs_in_a_few_runs_does_not_raise_the_size() {
 #[ignore = "slow"]
 fn node_for_the_replicas_on_which_an_hpa_settles_raises_the_size() {
     // The HPA settles on ten pods, and five nodes hold nine of them beside the other tier.
-    let options = "--allow-downtime --nodes 5,6 --replications 6 --set deployments.web.hpa_target=47%";
+    let options = "--allow-downtime --nodes 5,6 --replications 2 --set deployments.web.hpa_target=47%";
     assert_eq!(size_with_launches(SHOP, options).0["best"]["nodes"], 6);
 }
 

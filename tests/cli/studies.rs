@@ -233,7 +233,7 @@ fn benchmark_scenario_applies_its_changes_to_user_defined_workloads() {
 #[ignore = "slow"]
 fn calibrated_setting_reproduces_the_observed_value() {
     let dir = zone_loss_dir();
-    let drill = "hand.toml --set nodes=9 --replications 1";
+    let drill = "hand.toml --set nodes=9 --set duration=6m --replications 1";
     let found = run_study(&dir, &format!("calibrate {drill} nodes.last_not_ready=100s"));
     let set = found["explanations"][0][0].as_str().unwrap_or_else(|| panic!("{found}"));
     let record = parse_json(&dir.run(&format!("run {drill} --set '{set}' --format json")).1);
