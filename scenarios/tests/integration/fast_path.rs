@@ -149,10 +149,8 @@ fn differing_metrics(name: &str, models: &[Arc<Model>; 2]) -> Vec<String> {
 #[ignore = "slow"]
 fn fast_and_exact_paths_agree_on_built_in_scenarios() {
     let usual = ["az-failure", "etcd-leader-loss", "sts-outage", "private-endpoint-lockout"];
-    let names = library()
-        .iter()
-        .map(|scenario| scenario.name)
-        .filter(|name| should_compare_all_scenarios() || usual.contains(name));
+    let others = library().iter().map(|scenario| scenario.name).filter(|name| !usual.contains(name));
+    let names = usual.into_iter().chain(others.filter(|_| should_compare_all_scenarios()));
     let found: Vec<Vec<String>> =
         names.map(|name| differing_metrics(name, &fast_and_exact_models(name, &[]).expect(name))).collect();
     assert!(found.len() >= usual.len());
