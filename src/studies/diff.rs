@@ -133,8 +133,10 @@ impl<'s> Diff<'s> {
         scenarios: &DiffScenarios,
         limits: Limits,
     ) -> Result<Self, InputErrors> {
+        let sets_at_rest = incidents::settings_at_rest(comparison, source);
+        let source_at_rest = Source { sets: &sets_at_rest, ..source };
         let (has_derived_incidents, defects) =
-            (scenarios.has_derived_incidents(), defects::of_change(comparison, source));
+            (scenarios.has_derived_incidents(), defects::of_change(comparison, source_at_rest));
         // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
         if !comparison.broken_references().is_empty() {
             return Ok(Diff {
@@ -147,7 +149,7 @@ impl<'s> Diff<'s> {
                 defects,
             });
         }
-        let loader = IncidentLoader::new(comparison, source, scenarios.is_exhaustive);
+        let loader = IncidentLoader::new(comparison, source, source_at_rest, scenarios.is_exhaustive);
         Ok(Diff {
             comparison,
             source,
@@ -203,7 +205,11 @@ impl StudyDefinition for Diff<'_> {
             let mut wider = self.clone();
             let named: Vec<&str> =
                 self.incidents[1..].iter().filter_map(|it| Some(&*it.newest_model()?.scenario)).collect();
-            wider.incidents.extend(IncidentLoader::new(self.comparison, self.source, false).load_derived(&named));
+            let sets_at_rest = incidents::settings_at_rest(self.comparison, self.source);
+            let source_at_rest = Source { sets: &sets_at_rest, ..self.source };
+            wider
+                .incidents
+                .extend(IncidentLoader::new(self.comparison, self.source, source_at_rest, false).load_derived(&named));
             let rows = wider.run_incidents(&runner)?;
             if rows.iter().any(|row| row.trade_off.is_some()) {
                 return Ok(wider.build_output(&rows, study));

@@ -97,6 +97,8 @@ impl Incident {
 pub(super) struct IncidentLoader<'s> {
     pub comparison: &'s Comparison,
     source: Source<'s>,
+    /// The source for the incidents that the user does not name.
+    source_at_rest: Source<'s>,
     files: [Option<&'s Imported>; 2],
     pub edited_workloads: Vec<String>,
     pub at_rest: Option<ClusterAtRest>,
@@ -109,9 +111,14 @@ pub(super) struct LoadedIncident {
 }
 
 impl<'s> IncidentLoader<'s> {
-    pub fn new(comparison: &'s Comparison, source: Source<'s>, is_exhaustive: bool) -> IncidentLoader<'s> {
+    pub fn new(
+        comparison: &'s Comparison,
+        source: Source<'s>,
+        source_at_rest: Source<'s>,
+        is_exhaustive: bool,
+    ) -> IncidentLoader<'s> {
         let (files, edited_workloads) = ([comparison.before(), comparison.after()], comparison.edited_workloads());
-        let mut loader = IncidentLoader { comparison, source, files, edited_workloads, at_rest: None };
+        let mut loader = IncidentLoader { comparison, source, source_at_rest, files, edited_workloads, at_rest: None };
         loader.at_rest = loader.load_at_rest(is_exhaustive);
         loader
     }
@@ -161,7 +168,7 @@ impl<'s> IncidentLoader<'s> {
         incidents.extend(scenarios.of_sides.as_ref().and_then(|files| self.load_compared_scenario_files(files)));
         incidents.extend(self.at_rest.as_ref().and_then(super::margins::incident));
         let transitions = self.comparison.transitions().iter().enumerate();
-        incidents.extend(transitions.map(|(index, it)| transition_incident(index, it, self.source)));
+        incidents.extend(transitions.map(|(index, it)| transition_incident(index, it, self.source_at_rest)));
         Ok(incidents)
     }
 
@@ -178,7 +185,8 @@ impl<'s> IncidentLoader<'s> {
             let is_narrow = scenario == AUDIT_SCENARIO && !reach.has_all_services();
             pinned_scenario.services_with_requests = is_narrow.then(|| reach.services.clone());
         }
-        let loaded = pinned_scenario.load_before_and_after(self.source, self.files);
+        let source = if kind == IncidentKind::Derived { self.source_at_rest } else { self.source };
+        let loaded = pinned_scenario.load_before_and_after(source, self.files);
         let errors = loaded.each_ref().map(|side| side.as_ref()?.as_ref().err().cloned());
         let sides = loaded.map(|side| side.map_or_else(|| Err("there is no cluster".to_owned()), model_or_first_error));
         let (name, title) = match (kind, sides.iter().flatten().next_back()) {
@@ -218,6 +226,24 @@ impl<'s> IncidentLoader<'s> {
         let title = if model.title.is_empty() { &files[1] } else { &model.title }.clone();
         Some(Incident::new(&files[1], title, IncidentKind::Fault, sides, None))
     }
+}
+
+/// Returns the settings that the cluster takes without an incident. Others fit only a scenario that the user names, as
+/// `faults.0.zone=a` does. With those, the cluster at rest would not load, and its defects and margins would go unjudged.
+pub(super) fn settings_at_rest(comparison: &Comparison, source: Source<'_>) -> Vec<String> {
+    let mut sets = source.sets.to_vec();
+    let Some(files) = comparison.after() else { return sets };
+    let path = |text: &str| text.split('=').next().unwrap_or_default().trim().replace('"', "");
+    while !sets.is_empty()
+        && let Err(errors) = with_imported_files(Source { sets: &sets, ..source }, files).model(AUDIT_SCENARIO, &[])
+    {
+        let count = sets.len();
+        sets.retain(|set| !Source::is_of_scenario(set) && errors.0.iter().all(|it| path(&it.field) != path(set)));
+        if sets.len() == count {
+            sets.clear();
+        }
+    }
+    sets
 }
 
 fn transition_incident(index: usize, transition: &Transition, source: Source<'_>) -> Incident {

@@ -178,3 +178,40 @@ fn renamed_workload_is_matched_with_its_old_name() {
         assert_eq!(result["regression_names"].to_string().contains("shop/cart-v2"), replicas == 1, "{result}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn setting_that_fits_only_the_named_scenario_hides_no_defect_of_the_change() {
+    let dir = TestDir::new();
+    let manifests = |policy: &str, pod: &str| {
+        format!(
+            "{{apiVersion: v1, kind: Namespace, metadata: {{name: shop, labels: {{pod-security.kubernetes.io/enforce: {policy}}}}}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: web, namespace: shop}}
+spec:
+  replicas: 3
+  selector: {{matchLabels: {{app: web}}}}
+  template: {{metadata: {{labels: {{app: web}}}}, spec: {{{pod} containers: [{{name: web, image: 'web:1'}}]}}}}
+"
+        )
+    };
+    dir.write("cluster.yaml", include_str!("../../../examples/shop/cluster.yaml"));
+    dir.write("old.yaml", &manifests("privileged", ""));
+    dir.write("broken.yaml", &manifests("baseline", "hostPID: true,"));
+    dir.write("healthy.yaml", &manifests("baseline", ""));
+    dir.write(
+        "own.toml",
+        "duration = '5m'\nwarm_up = '1m'\nclients = [{ name = 'ops', class = 'admin' }]
+faults = [{ kind = 'zone.power_loss', zone = 'b', at = '2m' }]",
+    );
+    for set in ["faults.0.zone=a", "clients.ops.class=ci"] {
+        for (new, is_missed) in [("broken.yaml", true), ("healthy.yaml", false)] {
+            let line = format!("diff old.yaml {new} -f cluster.yaml --scenario own.toml --set {set} --replications 1");
+            let (code, out, err) = dir.run(&format!("{line} --format json"));
+            assert_eq!(code, if is_missed { 99 } else { 0 }, "{line}: {err}");
+            assert_eq!(out.contains("invalid-object:shop/web"), is_missed, "{line}");
+        }
+    }
+}
