@@ -379,3 +379,28 @@ fn cost_of_a_request_that_init_wrote_is_marked_as_assumed() {
         answer(&dir, "headroom design.toml --set deployments.web.cpu_per_request=5ms").0.contains("20/s × 5 ms = ")
     );
 }
+
+#[test]
+#[ignore = "slow"]
+fn rare_heavy_requests_at_night_add_no_replica_that_hides_the_single_one() {
+    let dir = TestDir::new();
+    let design = |cpu_time: &str, night: &str, peak: &str| {
+        format!(
+            "cluster = {{ zones = 3, node_groups = [{{ name = 'general', private = true, instance_type = 'm6i.xlarge', desired = 6 }}] }}
+network.nat = 'HighlyAvailable'
+load_balancers = [{{ name = 'web', type = 'alb' }}]
+traffic = [{{ name = 'web', rate = '{night}', shape = 'daily', peak = '{peak}' }}]
+deployments = [{{ name = 'web', pre_stop = '20s', cpu = '1', service_time = '{cpu_time}', cpu_per_request = '{cpu_time}', spread_zones = true, replicas = 3, hpa_min = 1, hpa_max = 30, hpa_target = '50%' }}]"
+        )
+    };
+    for (cpu_time, night, peak) in [("500ms", "0.2/s", "8/s"), ("1s", "0.1/s", "4/s")] {
+        dir.write("design.toml", &design(cpu_time, night, peak));
+        for start in ["quiet_hour=true", "load_at=0%"] {
+            let run = format!("run zone-outage design.toml --replications 1 --sensitivity off --brief --set {start}");
+            let (_, screen, _) = dir.run(&run);
+            assert!(screen.starts_with("MISSED") && screen.contains(" down for "), "{cpu_time}, {start}: {screen}");
+            let (_, screen, _) = dir.run(&format!("{run} --set deployments.web.hpa_min=3"));
+            assert!(screen.starts_with("MET"), "{cpu_time}, {start}: {screen}");
+        }
+    }
+}

@@ -10,12 +10,15 @@ use sim_eks::plan::traffic::Demand;
 use sim_eks::preflight::Capacity;
 use sim_eks::run::settled_sizes;
 use sim_eks::spec::Spec;
-use sim_kernel::{CompactSort, SimDuration};
+use sim_kernel::{CompactSort, SimDuration, SortedMap};
 
 /// The number of evenly spaced times at which a curve is read: each minute of a day.
 const SAMPLES: usize = 60 * DailyLoad::HOURS;
 /// The lowest rate at which a curve is held, in requests per second. With less, a short outage could go unseen.
 pub(crate) const HELD_RATE_MIN: f64 = 1.0;
+/// The fraction of its target up to which that rate may load an HPA. The rest is for the noise of so few requests. The
+/// value is an assumption.
+const RAISED_LOAD_MAX: f64 = 0.5;
 
 /// Replaces a curve with the constant rate that it stays below for `percentile` of its time. Returns its levels as multiples
 /// of that rate, unless it has only one.
@@ -28,6 +31,50 @@ pub(crate) fn hold_percentile(rates: &mut Vec<(SimDuration, f64)>, percentile: f
     *rates = vec![(SimDuration::ZERO, held)];
     let hours = (0..DailyLoad::HOURS).map(|hour| at((hour as f64 + 0.5) / DailyLoad::HOURS as f64) / held);
     (lowest < peak).then(|| Levels::new(lowest / held, hours.collect()))
+}
+
+/// Lowers the rates that [`HELD_RATE_MIN`] has raised, as far as an HPA would add pods for them that the real load lacks.
+/// `real_level` gives the real rate of a curve, as a multiple of the held one.
+pub(crate) fn limit_raised_rates(model: &mut Model, real_level: &dyn Fn(&Levels) -> f64) {
+    let mut real_levels = SortedMap::new();
+    for source in &model.plan.traffic.sources {
+        if let (Some(levels), Demand::Open { rates, .. }) =
+            (model.objects.daily_load.rates.get(&source.name), &source.demand)
+            && rates[0].1 <= HELD_RATE_MIN * (1.0 + 1e-9)
+            && real_level(levels) < 1.0
+        {
+            real_levels.insert(source.name.clone(), real_level(levels));
+        }
+    }
+    if real_levels.is_empty() {
+        return;
+    }
+    let (growing, held) = (GrowingWorkloads::of(model), RequestLoad::of_workloads(model));
+    let real = RequestLoad::with_factors(model, &|source| real_levels.get(&source.name).copied().unwrap_or(1.0));
+    let mut limit = 1.0_f64;
+    for (index, kind) in growing.kinds().iter().enumerate() {
+        let WorkloadGrowth::Autoscaled { wanted, bounds: [min, _] } = *kind else { continue };
+        if held[index].is_known && real[index].requests_per_s < held[index].requests_per_s {
+            let share = real[index].requests_per_s / held[index].requests_per_s;
+            let real_replicas = (wanted * share).ceil().max(min.max(1).into());
+            limit = limit.min(RAISED_LOAD_MAX * real_replicas / wanted);
+        }
+    }
+    for (name, level) in &real_levels {
+        scale_held_rate(model, name, level.max(limit));
+    }
+}
+
+/// Multiplies the held rate of a source, and leaves the rates of its day as they are.
+pub(crate) fn scale_held_rate(model: &mut Model, name: &str, factor: f64) {
+    let source = model.plan.traffic.sources.iter_mut().find(|source| source.name == name);
+    if let (Some(levels), Some(Demand::Open { rates, .. })) =
+        (model.objects.daily_load.rates.get_mut(name), source.map(|source| &mut source.demand))
+    {
+        rates.iter_mut().for_each(|(_, rate)| *rate *= factor);
+        levels.lowest /= factor;
+        levels.hours.iter_mut().for_each(|level| *level /= factor);
+    }
 }
 
 fn sorted_samples(rates: &[(SimDuration, f64)]) -> Vec<f64> {

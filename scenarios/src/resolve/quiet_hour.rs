@@ -2,7 +2,7 @@
 
 use crate::known::audience::is_application;
 use crate::resolve::growth::{RequestLoad, scale_load};
-use crate::resolve::peak::HELD_RATE_MIN;
+use crate::resolve::peak::{HELD_RATE_MIN, limit_raised_rates, scale_held_rate};
 use crate::resolve::scenario::defects::add_late;
 use sim_eks::Model;
 use sim_eks::list_format::{ListStyle, short_list};
@@ -97,12 +97,14 @@ pub fn scale_in(model: &mut Model) {
 
 /// Holds each source with a curve at its lowest rate.
 fn lower_curves(model: &mut Model) {
-    for source in &mut model.plan.traffic.sources {
-        let Some(levels) = model.objects.daily_load.rates.get_mut(&source.name) else { continue };
-        let Demand::Open { rates, .. } = &mut source.demand else { continue };
-        let factor = levels.lowest.max(HELD_RATE_MIN / rates[0].1).min(1.0);
-        rates.iter_mut().for_each(|(_, rate)| *rate *= factor);
-        levels.lowest /= factor;
-        levels.hours.iter_mut().for_each(|level| *level /= factor);
+    let mut factors = Vec::new();
+    for source in &model.plan.traffic.sources {
+        let Some(levels) = model.objects.daily_load.rates.get(&source.name) else { continue };
+        let Demand::Open { rates, .. } = &source.demand else { continue };
+        factors.push((source.name.clone(), levels.lowest.max(HELD_RATE_MIN / rates[0].1).min(1.0)));
     }
+    for (name, factor) in factors {
+        scale_held_rate(model, &name, factor);
+    }
+    limit_raised_rates(model, &|levels| levels.lowest);
 }

@@ -10,7 +10,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::typed_quantity::parse_percent;
 use sim_eks::Model;
-use sim_eks::objects::MeasuredLoad;
+use sim_eks::objects::{DailyLoad, MeasuredLoad};
 use sim_kernel::SimDuration;
 
 const KEY: &str = "load_at";
@@ -82,6 +82,10 @@ impl LoadStart {
     pub fn settle_replicas(self, file: &Fields, set_paths: &[&str], model: &mut Model) {
         let has_example = file.tables("traffic").into_iter().flatten().any(|it| self.is_example(it));
         let is_steady = self.percentile.is_some() && !has_example;
+        if let Some(percentile) = self.percentile.filter(|percentile| is_steady && *percentile < 1.0) {
+            let hour = (percentile * DailyLoad::HOURS as f64) as usize;
+            peak::limit_raised_rates(model, &|levels| if hour == 0 { levels.lowest } else { levels.hours[hour] });
+        }
         if is_steady || model.objects.measured.load == Some(MeasuredLoad::Peak) {
             let has_set_replicas = set_paths.iter().any(|path| path.ends_with(".replicas"));
             peak::settle_replicas(model, is_steady && !has_set_replicas);
