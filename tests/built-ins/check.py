@@ -24,6 +24,7 @@ HEADER = """\
 """
 # The files in the folders of scenarios that hold what those have in common.
 SHARED_FILES = {"cluster", "shop", "load", "growth-cluster"}
+FORMER_NAME = "az-failure"
 TERMINAL_COLUMNS = 100
 OBJECTIVE_MISSED = 99
 
@@ -46,7 +47,7 @@ def run(program: Path, scenario: str, *options: str) -> Run:
 
 def listed_scenarios(program: Path) -> list[str]:
     listing = subprocess.check_output([program, "scenarios"], text=True)
-    return sorted(re.findall(r"^[a-z]\S*", listing, re.MULTILINE))
+    return sorted([*re.findall(r"^[a-z]\S*", listing, re.MULTILINE), FORMER_NAME])
 
 
 def scenarios_of_studies() -> list[str]:

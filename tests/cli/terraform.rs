@@ -59,7 +59,7 @@ fn terraform_and_eksctl_give_the_same_results() {
 #[test]
 #[ignore = "slow"]
 fn no_secret_reaches_an_output_and_advice_names_the_resource() {
-    let dir = input_dir();
+    let dir = input_dir().with_pages();
     let commands = [
         "check".to_owned(),
         "import".to_owned(),

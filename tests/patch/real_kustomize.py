@@ -100,15 +100,15 @@ def patches_give_the_model_of_their_settings(folder: Folder) -> None:
     for section in (FIXTURE / "expected.txt").read_text().split("==> ")[1:]:
         name, text = section.split("\n", 1)
         folder.write(f"fix/{name}", text)
-    inputs = shutil.copytree(FIXTURE, folder.work / "tests/patch")
+    inputs = shutil.copytree(FIXTURE, folder.work / "patch")
 
     def model(manifests: str, *settings: str) -> Any:
         command = ["ekssim", "run", "steady-state", "--set", "duration=2m", "--replications", "1", "--format", "json"]
-        files = ["-f", "tests/patch/cluster.yaml", "-f", manifests, "--traffic", "web=1/s", "--traffic", "api=1/s"]
+        files = ["-f", "patch/cluster.yaml", "-f", manifests, "--traffic", "web=1/s", "--traffic", "api=1/s"]
         record = json.loads(folder.run(*command, *files, *(f"--set={it}" for it in settings), code=None))
         return {key: record[key] for key in ("plan", "objects")}
 
-    promised = model("tests/patch/manifests.yaml", *(inputs / "settings.txt").read_text().splitlines())
+    promised = model("patch/manifests.yaml", *(inputs / "settings.txt").read_text().splitlines())
     folder.run("git", "apply", "--unidiff-zero", "fix/eksctl.diff")
     folder.write("patched.yaml", folder.run("kubectl", "kustomize", "fix"))
     found = differences(promised, model("patched.yaml", "deployments.web.load=400m"), "")

@@ -445,8 +445,6 @@ fn run_random_trial(
     }
 }
 
-const TRIAL_COUNT: u64 = 10_000;
-
 /// Checks these invariants:
 ///
 /// - Each term has at most one leader.
@@ -454,10 +452,9 @@ const TRIAL_COUNT: u64 = 10_000;
 /// - Every acknowledged write is durable on a quorum.
 /// - No linearizable read is stale.
 /// - After the faults, a leader is elected, and every write is either committed or lost.
-#[test]
-fn raft_is_safe_in_ten_thousand_random_trials() {
+fn assert_safe_in_random_trials(trial_count: u64) {
     let mut sum = TrialStats::default();
-    for seed in 0..TRIAL_COUNT {
+    for seed in 0..trial_count {
         let stats =
             run_random_trial(seed, true, |_| {}).unwrap_or_else(|violation| panic!("history {seed}: {violation}"));
         sum.leaders_elected += stats.leaders_elected;
@@ -468,7 +465,7 @@ fn raft_is_safe_in_ten_thousand_random_trials() {
         sum.members_replaced += stats.members_replaced;
         sum.learners_promoted += stats.learners_promoted;
     }
-    let per_trial = |count: u64| count as f64 / TRIAL_COUNT as f64;
+    let per_trial = |count: u64| count as f64 / trial_count as f64;
     let counts = [
         sum.leaders_elected,
         sum.step_downs,
@@ -485,6 +482,17 @@ fn raft_is_safe_in_ten_thousand_random_trials() {
         rates.iter().zip(minimum).all(|(rate, minimum)| *rate > minimum),
         "the histories have too few faults: {rates:?}"
     );
+}
+
+#[test]
+fn raft_is_safe_in_random_trials() {
+    assert_safe_in_random_trials(1_000);
+}
+
+#[test]
+#[ignore = "repeats another test on many seeds"]
+fn long_sweep_raft_is_safe_in_ten_thousand_random_trials() {
+    assert_safe_in_random_trials(10_000);
 }
 
 /// The random trials must find safety violations if commits and elections need no majority. This shows that the trials
@@ -516,7 +524,17 @@ fn raft_is_unsafe_without_learners() {
 
 #[test]
 fn explicit_and_computed_heartbeats_give_the_same_events() {
-    for seed in 0..1000 {
+    assert_heartbeats_give_the_same_events(200);
+}
+
+#[test]
+#[ignore = "repeats another test on many seeds"]
+fn long_sweep_explicit_and_computed_heartbeats_give_the_same_events() {
+    assert_heartbeats_give_the_same_events(1_000);
+}
+
+fn assert_heartbeats_give_the_same_events(trial_count: u64) {
+    for seed in 0..trial_count {
         let outcome = |explicit| {
             run_random_trial(seed, false, |config| config.simulates_heartbeat_messages = explicit)
                 .unwrap_or_else(|violation| panic!("history {seed}: {violation}"))
