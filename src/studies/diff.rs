@@ -65,6 +65,7 @@ pub use environments::EnvironmentDiffs;
 pub use limits::{CostLimit, Limits};
 
 use super::shared::Source;
+use super::shared::cluster_incidents::SCENARIO;
 use super::{StudyDefinition, StudyResult};
 use crate::runs::{PlannedRuns, Runner};
 use crate::studies::shared::observer::Observer;
@@ -95,6 +96,11 @@ pub struct DiffScenarios {
 }
 
 impl DiffScenarios {
+    fn first_chosen(&self) -> Option<&str> {
+        let of_suite = self.suite.iter().flat_map(|suite| suite.questions).map(|question| question.name);
+        self.named.iter().map(String::as_str).chain(of_suite).next()
+    }
+
     fn has_derived_incidents(&self) -> bool {
         self.follows_change || self.is_exhaustive || self.suite.is_some()
     }
@@ -108,6 +114,8 @@ pub struct Diff<'s> {
     /// The command-line settings that apply both before and after the change. The manifests and other imported files
     /// are taken from `comparison` instead.
     source: Source<'s>,
+    /// Those settings without the ones that fit only a scenario that the user has chosen.
+    sets_at_rest: Vec<String>,
     limits: Limits,
     /// The incidents, starting with normal operation. Empty if there is no cluster to simulate before or after the
     /// change, or if the change breaks a reference.
@@ -133,15 +141,20 @@ impl<'s> Diff<'s> {
         scenarios: &DiffScenarios,
         limits: Limits,
     ) -> Result<Self, InputErrors> {
-        let sets_at_rest = incidents::settings_at_rest(comparison, source);
-        let source_at_rest = Source { sets: &sets_at_rest, ..source };
-        let (has_derived_incidents, defects) =
-            (scenarios.has_derived_incidents(), defects::of_change(comparison, source_at_rest));
+        let (has_derived_incidents, chosen) = (scenarios.has_derived_incidents(), scenarios.first_chosen());
+        let sets_at_rest = match chosen {
+            Some(_) => incidents::settings_at_rest(comparison, source),
+            None => Some(source.sets.to_vec()),
+        };
+        let for_defects = chosen.filter(|_| sets_at_rest.is_none()).unwrap_or(SCENARIO);
+        let sets_at_rest = sets_at_rest.unwrap_or_else(|| source.sets.to_vec());
+        let defects = defects::of_change(comparison, Source { sets: &sets_at_rest, ..source }, for_defects);
         // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
         if !comparison.broken_references().is_empty() {
             return Ok(Diff {
                 comparison,
                 source,
+                sets_at_rest,
                 limits,
                 incidents: Vec::new(),
                 at_rest: None,
@@ -149,16 +162,9 @@ impl<'s> Diff<'s> {
                 defects,
             });
         }
-        let loader = IncidentLoader::new(comparison, source, source_at_rest, scenarios.is_exhaustive);
-        Ok(Diff {
-            comparison,
-            source,
-            limits,
-            incidents: loader.load_all(scenarios)?,
-            at_rest: loader.at_rest,
-            has_derived_incidents,
-            defects,
-        })
+        let loader = IncidentLoader::new(comparison, source, &sets_at_rest, scenarios.is_exhaustive);
+        let (incidents, at_rest) = (loader.load_all(scenarios)?, loader.at_rest);
+        Ok(Diff { comparison, source, sets_at_rest, limits, incidents, at_rest, has_derived_incidents, defects })
     }
 
     /// Returns whether any scenario has to be simulated. This is false if the change leaves all models as they were.
@@ -205,11 +211,9 @@ impl StudyDefinition for Diff<'_> {
             let mut wider = self.clone();
             let named: Vec<&str> =
                 self.incidents[1..].iter().filter_map(|it| Some(&*it.newest_model()?.scenario)).collect();
-            let sets_at_rest = incidents::settings_at_rest(self.comparison, self.source);
-            let source_at_rest = Source { sets: &sets_at_rest, ..self.source };
-            wider
-                .incidents
-                .extend(IncidentLoader::new(self.comparison, self.source, source_at_rest, false).load_derived(&named));
+            wider.incidents.extend(
+                IncidentLoader::new(self.comparison, self.source, &self.sets_at_rest, false).load_derived(&named),
+            );
             let rows = wider.run_incidents(&runner)?;
             if rows.iter().any(|row| row.trade_off.is_some()) {
                 return Ok(wider.build_output(&rows, study));

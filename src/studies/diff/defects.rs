@@ -2,7 +2,6 @@
 //! the input that the change touches.
 
 use super::Diff;
-use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::limits::quota_defects;
 use crate::studies::shared::{Source, cron_jobs};
 use reports::diagnosis::scope::Gap;
@@ -10,15 +9,16 @@ use scenarios::{Comparison, Extras, Imported};
 use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, Severity};
 use sim_eks::spec::Spec;
 
-/// Returns the defects after the change, each with the severity that it has for the change.
-pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defect> {
+/// Returns the defects after the change, each with the severity that it has for the change. Both sides are loaded with
+/// `scenario`.
+pub(super) fn of_change(comparison: &Comparison, source: Source<'_>, scenario: &str) -> Vec<Defect> {
     let load = |files: Option<&Imported>| {
         let source = Source { extras: Extras { imported: Some(files?), ..source.extras }, ..source };
-        let mut model = source.model_variation(SCENARIO, &[]).ok()?;
+        let mut model = source.model_variation(scenario, &[]).ok()?;
         let sets = Vec::from_iter(model.objects.cron_jobs.iter().map(|name| cron_jobs::make_due(name)));
         if !sets.is_empty()
             && files?.has_cluster()
-            && let Ok(all_due) = source.model_variation(SCENARIO, &sets)
+            && let Ok(all_due) = source.model_variation(scenario, &sets)
         {
             for (name, (_, text)) in cron_jobs::without_node(&all_due) {
                 model.objects.defects.push(Defect::new(DefectKind::PendingPods, name, Severity::Missed, text));

@@ -97,8 +97,8 @@ impl Incident {
 pub(super) struct IncidentLoader<'s> {
     pub comparison: &'s Comparison,
     source: Source<'s>,
-    /// The source for the incidents that the user does not name.
-    source_at_rest: Source<'s>,
+    /// The settings for the incidents that the user does not choose. See [`settings_at_rest`].
+    sets_at_rest: &'s [String],
     files: [Option<&'s Imported>; 2],
     pub edited_workloads: Vec<String>,
     pub at_rest: Option<ClusterAtRest>,
@@ -114,11 +114,11 @@ impl<'s> IncidentLoader<'s> {
     pub fn new(
         comparison: &'s Comparison,
         source: Source<'s>,
-        source_at_rest: Source<'s>,
+        sets_at_rest: &'s [String],
         is_exhaustive: bool,
     ) -> IncidentLoader<'s> {
         let (files, edited_workloads) = ([comparison.before(), comparison.after()], comparison.edited_workloads());
-        let mut loader = IncidentLoader { comparison, source, source_at_rest, files, edited_workloads, at_rest: None };
+        let mut loader = IncidentLoader { comparison, source, sets_at_rest, files, edited_workloads, at_rest: None };
         loader.at_rest = loader.load_at_rest(is_exhaustive);
         loader
     }
@@ -146,7 +146,10 @@ impl<'s> IncidentLoader<'s> {
         }
         for name in &names {
             let is_named = scenarios.named.iter().any(|named| named == name);
-            let LoadedIncident { mut incident, errors } = self.load(name, IncidentKind::Fault, Vec::new());
+            let LoadedIncident { mut incident, errors } = self.load_chosen(name, IncidentKind::Fault);
+            if !is_named && incident.newest_model().is_none() && self.sets_at_rest != self.source.sets {
+                incident = self.load(name, IncidentKind::Fault, Vec::new()).incident;
+            }
             if is_named && incident.newest_model().is_none() {
                 let errors = errors.into_iter().flatten().next_back();
                 return Err(errors.expect("the cluster exists before or after the change"));
@@ -168,13 +171,25 @@ impl<'s> IncidentLoader<'s> {
         incidents.extend(scenarios.of_sides.as_ref().and_then(|files| self.load_compared_scenario_files(files)));
         incidents.extend(self.at_rest.as_ref().and_then(super::margins::incident));
         let transitions = self.comparison.transitions().iter().enumerate();
-        incidents.extend(transitions.map(|(index, it)| transition_incident(index, it, self.source_at_rest)));
+        let at_rest = Source { sets: self.sets_at_rest, ..self.source };
+        incidents.extend(transitions.map(|(index, it)| transition_incident(index, it, at_rest)));
         Ok(incidents)
     }
 
-    /// Loads a scenario with additional `--set` arguments.
+    /// Loads a scenario that the user has not chosen, with additional `--set` arguments.
     pub fn load(&self, scenario: &str, kind: IncidentKind, sets: Vec<String>) -> LoadedIncident {
         let mut pinned_scenario = PinnedScenario::new(scenario, kind, sets);
+        pinned_scenario.user_sets = Some(self.sets_at_rest.to_vec());
+        self.load_pinned(scenario, pinned_scenario)
+    }
+
+    /// Loads a scenario with all of the user's settings.
+    fn load_chosen(&self, scenario: &str, kind: IncidentKind) -> LoadedIncident {
+        self.load_pinned(scenario, PinnedScenario::new(scenario, kind, Vec::new()))
+    }
+
+    fn load_pinned(&self, scenario: &str, mut pinned_scenario: PinnedScenario) -> LoadedIncident {
+        let kind = pinned_scenario.kind;
         pinned_scenario.edited_workloads.clone_from(&self.edited_workloads);
         // Suite 1 gets no limits, because they would change the meaning of its objectives on recovery.
         if kind == IncidentKind::Derived || Suite::second().questions.iter().any(|it| it.name == scenario) {
@@ -185,8 +200,7 @@ impl<'s> IncidentLoader<'s> {
             let is_narrow = scenario == AUDIT_SCENARIO && !reach.has_all_services();
             pinned_scenario.services_with_requests = is_narrow.then(|| reach.services.clone());
         }
-        let source = if kind == IncidentKind::Derived { self.source_at_rest } else { self.source };
-        let loaded = pinned_scenario.load_before_and_after(source, self.files);
+        let loaded = pinned_scenario.load_before_and_after(self.source, self.files);
         let errors = loaded.each_ref().map(|side| side.as_ref()?.as_ref().err().cloned());
         let sides = loaded.map(|side| side.map_or_else(|| Err("there is no cluster".to_owned()), model_or_first_error));
         let (name, title) = match (kind, sides.iter().flatten().next_back()) {
@@ -203,7 +217,7 @@ impl<'s> IncidentLoader<'s> {
     fn load_normal_operation(&self, scenarios: &[&str]) -> Result<Option<Incident>, InputErrors> {
         let mut first_errors = None;
         for scenario in scenarios.iter().filter(|_| self.files.iter().any(Option::is_some)) {
-            let LoadedIncident { incident, errors } = self.load(scenario, IncidentKind::NormalOperation, Vec::new());
+            let LoadedIncident { incident, errors } = self.load_chosen(scenario, IncidentKind::NormalOperation);
             match errors.into_iter().flatten().next_back() {
                 None => return Ok(Some(incident)),
                 errors => first_errors = first_errors.or(errors),
@@ -230,20 +244,24 @@ impl<'s> IncidentLoader<'s> {
 
 /// Returns the settings that the cluster takes without an incident. Others fit only a scenario that the user names, as
 /// `faults.0.zone=a` does. With those, the cluster at rest would not load, and its defects and margins would go unjudged.
-pub(super) fn settings_at_rest(comparison: &Comparison, source: Source<'_>) -> Vec<String> {
+/// Returns `None` if the new cluster loads only with such a scenario.
+pub(super) fn settings_at_rest(comparison: &Comparison, source: Source<'_>) -> Option<Vec<String>> {
     let mut sets = source.sets.to_vec();
-    let Some(files) = comparison.after() else { return sets };
+    let Some(files) = comparison.after() else { return Some(sets) };
     let path = |text: &str| text.split('=').next().unwrap_or_default().trim().replace('"', "");
-    while !sets.is_empty()
-        && let Err(errors) = with_imported_files(Source { sets: &sets, ..source }, files).model(AUDIT_SCENARIO, &[])
+    while let Err(errors) =
+        with_imported_files(Source { sets: &sets, ..source }, files).model_variation(AUDIT_SCENARIO, &[])
     {
         let count = sets.len();
-        sets.retain(|set| !Source::is_of_scenario(set) && errors.0.iter().all(|it| path(&it.field) != path(set)));
+        sets.retain(|set| errors.0.iter().all(|error| path(&error.field) != path(set)));
         if sets.len() == count {
-            sets.clear();
+            sets.retain(|set| !Source::is_of_scenario(set));
+        }
+        if sets.len() == count {
+            return None;
         }
     }
-    sets
+    Some(sets)
 }
 
 fn transition_incident(index: usize, transition: &Transition, source: Source<'_>) -> Incident {

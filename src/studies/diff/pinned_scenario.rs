@@ -23,6 +23,8 @@ pub(super) struct PinnedScenario {
     scenario: String,
     pub kind: IncidentKind,
     sets: Vec<String>,
+    /// The settings of the command line that apply, unless all do.
+    pub user_sets: Option<Vec<String>>,
     /// The workloads that the change edits. They are placed last, so that the others start on the same nodes on both
     /// sides.
     pub edited_workloads: Vec<String>,
@@ -43,6 +45,7 @@ impl PinnedScenario {
             scenario: scenario.to_owned(),
             kind,
             sets,
+            user_sets: None,
             edited_workloads: Vec::new(),
             service_limits: None,
             volumes: ExistingVolumes::default(),
@@ -91,7 +94,8 @@ impl PinnedScenario {
 
     /// Loads the model for the imported files.
     pub fn load(&self, source: Source<'_>, imported: &Imported) -> Result<Model, InputErrors> {
-        let source = with_imported_files(source, imported);
+        let source =
+            Source { sets: self.user_sets.as_deref().unwrap_or(source.sets), ..with_imported_files(source, imported) };
         let mut model = load_without_variants(source, &self.scenario, &self.sets)?;
         let fitted = scenarios::fitted(&self.scenario, &model);
         if !fitted.is_empty() {

@@ -9,6 +9,7 @@ use super::metric::ValueSource;
 use super::runs::RunsByZone;
 use super::table_lines::ComparedMetric;
 use crate::runs::Runner;
+use crate::studies::shared::Source;
 use reports::results::short_answer::format_names;
 use scenarios::{Transition, TransitionVariant};
 use sim_eks::Model;
@@ -113,7 +114,8 @@ impl Diff<'_> {
             loop {
                 let sets: Vec<String> =
                     protected.iter().map(|name| format!("deployments.{name:?}.pdb_max_unavailable=1")).collect();
-                let Ok(model) = transition_model(transition, variant, &sets, self.source) else { break };
+                let source = Source { sets: &self.sets_at_rest, ..self.source };
+                let Ok(model) = transition_model(transition, variant, &sets, source) else { break };
                 let runs = |model| RunsByZone::run(model, result.replications, runner);
                 let sides = [runs(unchanged)?, runs(&model)?];
                 let is_new = variant != TransitionVariant::Planned || !sets.is_empty();
