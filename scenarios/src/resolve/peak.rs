@@ -51,17 +51,22 @@ pub(crate) fn limit_raised_rates(model: &mut Model, real_level: &dyn Fn(&Levels)
     }
     let (growing, held) = (GrowingWorkloads::of(model), RequestLoad::of_workloads(model));
     let real = RequestLoad::with_factors(model, &|source| real_levels.get(&source.name).copied().unwrap_or(1.0));
-    let mut limit = 1.0_f64;
-    for (index, kind) in growing.kinds().iter().enumerate() {
-        let WorkloadGrowth::Autoscaled { wanted, bounds: [min, _] } = *kind else { continue };
-        if held[index].is_known && real[index].requests_per_s < held[index].requests_per_s {
-            let share = real[index].requests_per_s / held[index].requests_per_s;
-            let real_replicas = (wanted * share).ceil().max(min.max(1).into());
-            limit = limit.min(RAISED_LOAD_MAX * real_replicas / wanted);
-        }
-    }
+    let mut factors = Vec::new();
     for (name, level) in &real_levels {
-        scale_held_rate(model, name, level.max(limit));
+        let without = RequestLoad::with_factors(model, &|source| if source.name == *name { 0.0 } else { 1.0 });
+        let mut limit = 1.0_f64;
+        for (index, kind) in growing.kinds().iter().enumerate() {
+            let WorkloadGrowth::Autoscaled { wanted, bounds: [min, _] } = *kind else { continue };
+            if held[index].is_known && without[index].requests_per_s < held[index].requests_per_s {
+                let share = real[index].requests_per_s / held[index].requests_per_s;
+                let real_replicas = (wanted * share).ceil().max(min.max(1).into());
+                limit = limit.min(RAISED_LOAD_MAX * real_replicas / wanted);
+            }
+        }
+        factors.push((name, level.max(limit)));
+    }
+    for (name, factor) in factors {
+        scale_held_rate(model, name, factor);
     }
 }
 

@@ -82,7 +82,10 @@ impl LoadStart {
     pub fn settle_replicas(self, file: &Fields, set_paths: &[&str], model: &mut Model) {
         let has_example = file.tables("traffic").into_iter().flatten().any(|it| self.is_example(it));
         let is_steady = self.percentile.is_some() && !has_example;
-        if let Some(percentile) = self.percentile.filter(|percentile| is_steady && *percentile < 1.0) {
+        // A spike that is held at its peak has levels too, but is not raised.
+        if let Some(percentile) =
+            self.percentile.filter(|percentile| is_steady && !self.holds_surges && *percentile < 1.0)
+        {
             let hour = (percentile * DailyLoad::HOURS as f64) as usize;
             peak::limit_raised_rates(model, &|levels| if hour == 0 { levels.lowest } else { levels.hours[hour] });
         }
