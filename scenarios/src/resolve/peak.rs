@@ -16,9 +16,11 @@ use sim_kernel::{CompactSort, SimDuration, SortedMap};
 const SAMPLES: usize = 60 * DailyLoad::HOURS;
 /// The lowest rate at which a curve is held, in requests per second. With less, a short outage could go unseen.
 pub(crate) const HELD_RATE_MIN: f64 = 1.0;
-/// The fraction of its target up to which that rate may load an HPA. The rest is for the noise of so few requests. The
-/// value is an assumption.
+/// The fraction of its target up to which that rate may load an HPA. The rest is for the noise of so few requests. This
+/// value and the next are assumptions.
 const RAISED_LOAD_MAX: f64 = 0.5;
+/// The fraction up to which a still lower rate is raised. Its requests are fewer and heavier, and so noisier.
+const RARE_LOAD_MAX: f64 = 0.1;
 
 /// Replaces a curve with the constant rate that it stays below for `percentile` of its time. Returns its levels as multiples
 /// of that rate, unless it has only one.
@@ -60,7 +62,9 @@ pub(crate) fn limit_raised_rates(model: &mut Model, real_level: &dyn Fn(&Levels)
             if held[index].is_known && without[index].requests_per_s < held[index].requests_per_s {
                 let share = real[index].requests_per_s / held[index].requests_per_s;
                 let real_replicas = (wanted * share).ceil().max(min.max(1).into());
-                limit = limit.min(RAISED_LOAD_MAX * real_replicas / wanted);
+                if wanted > RAISED_LOAD_MAX * real_replicas {
+                    limit = limit.min(RARE_LOAD_MAX * real_replicas / wanted);
+                }
             }
         }
         factors.push((name, level.max(limit)));
