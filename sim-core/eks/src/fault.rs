@@ -45,7 +45,7 @@ pub(crate) enum Action {
 pub struct Fault {
     pub target: Target,
     pub effect: Effect,
-    /// The duration. `None` means that a [reversible](Effect::is_reversible) effect is permanent, and that any other
+    /// The duration. `None` means that a reversible effect is permanent, and that any other
     /// effect is instantaneous.
     pub duration: Option<SimDuration>,
 }
