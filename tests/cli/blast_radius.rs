@@ -262,3 +262,23 @@ fn headline_reports_the_longer_downtime_in_another_zone() {
     let first = report.headline()[0].told();
     assert!(first.contains("service cart is down for 1") && first.ends_with(", if eu-west-1b fails"), "{first}");
 }
+
+/// A node is replaced in about one run of seven. After 18 runs, the second zone's mean meets the target and is no worse
+/// than the first zone's. Its interval is within the target with seed 4, and crosses it with seed 1.
+#[test]
+fn zone_takes_the_verdict_of_the_first_only_if_its_own_interval_meets_the_target() {
+    let dir = TestDir::new();
+    let scenario = "duration = '40s'
+        warm_up = '5s'
+        clients = []
+        cluster = { region = 'eu-west-1', zones = ['a', 'b'], node_groups = [{ name = 'n', desired = 2 }] }
+        faults = [{ kind = 'node.terminate', zone = 'every', count = 1, at = '10s' }]
+        objectives = { 'nodes.replaced' = '<= 0.3' }";
+    dir.write("s.toml", scenario);
+    for (seed, runs) in [(4, 18), (1, 36)] {
+        let (_, _, errors) =
+            dir.run(&format!("run s.toml --seed {seed} --max-replications 36 --sensitivity off --out out"));
+        let record: Value = serde_json::from_str(&dir.read("out/record.json")).expect(&errors);
+        assert_eq!(record["follow_up"]["other_zones"][0]["runs"], runs, "seed {seed}");
+    }
+}

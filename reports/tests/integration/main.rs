@@ -4,6 +4,7 @@ mod audit;
 mod charts;
 mod common;
 mod html_report;
+mod judge;
 mod output_directory;
 mod pictures;
 mod request_diagnosis;

@@ -164,15 +164,15 @@ fn copied_manifests_give_the_same_scenario() {
         lines.filter(|line| !line.starts_with("source = ")).collect::<Vec<_>>().join("\n")
     };
     let folder = tempfile::tempdir().expect("a temporary directory");
-    let entries = fs::read_to_string("../tests/data/snapshot/entries.json").expect("readable");
+    let entries = fs::read_to_string("../../tests/data/snapshot/entries.json").expect("readable");
     let proxies = folder.path().join("proxies.json");
     fs::write(&proxies, entries.replacen('{', r#"{"kind": "List","#, 1)).expect("writable");
     for input in [
         "patch/manifests.yaml",
-        "tests/data/dump.yaml",
-        "tests/data/manifests/online-boutique.yaml",
-        "../examples/shop/manifests",
-        "../tests/data/snapshot/objects.json",
+        "data/dump.yaml",
+        "data/manifests/online-boutique.yaml",
+        "../../examples/shop/manifests",
+        "../../tests/data/snapshot/objects.json",
         &proxies.to_string_lossy(),
     ] {
         let patches = patches_for_paths(&[input.into()], &[]);
@@ -277,7 +277,7 @@ fn autoscaler_tag_reaches_the_auto_scaling_group_of_a_managed_group() {
 
 #[test]
 fn terraform_step_has_the_new_value() {
-    let paths = ["eks", "vpc"].map(|name| PathBuf::from(format!("../tests/data/terraform/{name}.tfstate")));
+    let paths = ["eks", "vpc"].map(|name| PathBuf::from(format!("../../tests/data/terraform/{name}.tfstate")));
     for (set, value) in [
         ("network.nat=HighlyAvailable", "single_nat_gateway = false and one_nat_gateway_per_az = true"),
         ("network.access=public-and-private", "endpoint_private_access = true"),

@@ -125,3 +125,16 @@ fn inconsistent_containers_are_rejected() {
         assert!(errors.contains(problem), "{errors}");
     }
 }
+
+#[test]
+fn pod_is_ready_only_after_the_readiness_delay_of_its_slowest_container() {
+    for delays in [[5, 40], [40, 5]] {
+        let containers = delays.map(|it| {
+            format!("{{name: c{it}, readinessProbe: {{tcpSocket: {{port: 80}}, initialDelaySeconds: {it}}}}}")
+        });
+        let web = web_deployment(&format!("containers: [{}]", containers.join(", ")));
+        let (imported, _folder) = try_import(&[("app.yaml", &web)]).expect("valid manifests");
+        let scenario = imported.scenario();
+        assert!(scenario.contains("readiness_initial_delay = \"40s\""), "{scenario}");
+    }
+}

@@ -60,14 +60,6 @@ pub struct Strategy {
 }
 
 impl Strategy {
-    /// Converts `max_surge` and `max_unavailable` from fractions of `replicas` to numbers of pods. `max_surge` is
-    /// rounded up, and `max_unavailable` is rounded down. If both results are 0, `max_unavailable` becomes 1.
-    #[cfg(test)]
-    pub fn of(replicas: u32, max_surge: f64, max_unavailable: f64) -> Self {
-        let pods = |fraction: f64| f64::from(replicas) * fraction;
-        Strategy::allowing_progress(pods(max_surge).ceil() as u32, pods(max_unavailable).floor() as u32)
-    }
-
     /// Raises `max_unavailable` to 1 if both bounds are 0, because the rollout could otherwise replace no pod.
     fn allowing_progress(max_surge: u32, max_unavailable: u32) -> Self {
         let is_stuck = max_surge == 0 && max_unavailable == 0;
@@ -324,6 +316,12 @@ fn sum_over_replica_sets(replica_sets: &[ReplicaSetSize], amount: impl Fn(&Repli
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::Amount;
+
+    fn strategy_of(replicas: u32, max_surge: f64, max_unavailable: f64) -> Strategy {
+        let [max_surge, max_unavailable] = [max_surge, max_unavailable].map(|share| Some(Amount::Share(share)));
+        Strategy::from_rollout(replicas, &Rollout { max_surge, max_unavailable, ..Rollout::default() })
+    }
 
     fn rolling_update_step(replicas: u32, strategy: Strategy, replica_sets: &[(u32, u32)]) -> Vec<(u32, u32)> {
         let deployment = Deployment::new(replicas, ReplicaSetId(0));
@@ -342,14 +340,14 @@ mod tests {
     /// `maxUnavailable` of 2.
     #[test]
     fn max_surge_rounds_up_and_max_unavailable_rounds_down() {
-        assert_eq!(Strategy::of(10, 0.25, 0.25), Strategy { max_surge: 3, max_unavailable: 2 });
-        assert_eq!(Strategy::of(3, 0.25, 0.25), Strategy { max_surge: 1, max_unavailable: 0 });
-        assert_eq!(Strategy::of(2, 0.0, 0.25), Strategy { max_surge: 0, max_unavailable: 1 });
+        assert_eq!(strategy_of(10, 0.25, 0.25), Strategy { max_surge: 3, max_unavailable: 2 });
+        assert_eq!(strategy_of(3, 0.25, 0.25), Strategy { max_surge: 1, max_unavailable: 0 });
+        assert_eq!(strategy_of(2, 0.0, 0.25), Strategy { max_surge: 0, max_unavailable: 1 });
     }
 
     #[test]
     fn rolling_update_honors_max_surge_and_max_unavailable() {
-        let strategy = Strategy::of(10, 0.25, 0.25);
+        let strategy = strategy_of(10, 0.25, 0.25);
         assert_eq!(rolling_update_step(10, strategy, &[(10, 10), (0, 0)]), [(1, 3)], "13 in all");
         assert_eq!(rolling_update_step(10, strategy, &[(10, 10), (3, 0)]), [(0, 8)], "8 stay available");
         assert_eq!(rolling_update_step(10, strategy, &[(8, 8), (3, 0)]), [(1, 5)], "13 in all again");
@@ -370,7 +368,7 @@ mod tests {
 
     #[test]
     fn unavailable_old_pods_are_removed_first() {
-        let strategy = Strategy::of(10, 0.0, 0.2);
+        let strategy = strategy_of(10, 0.0, 0.2);
         assert_eq!(
             rolling_update_step(10, strategy, &[(10, 7), (0, 0)]),
             [(0, 8)],
@@ -381,7 +379,7 @@ mod tests {
 
     #[test]
     fn new_replica_set_gets_all_replicas_when_no_old_pods_remain() {
-        let strategy = Strategy::of(4, 0.25, 0.25);
+        let strategy = strategy_of(4, 0.25, 0.25);
         assert_eq!(rolling_update_step(4, strategy, &[(9, 9)]), [(0, 4)]);
         assert_eq!(rolling_update_step(4, strategy, &[(4, 4)]), []);
     }
