@@ -1,5 +1,7 @@
 //! Tests how every command reads a directory. `tests/rendering/` does so with the real Helm and kubectl.
 
+#[cfg(unix)]
+mod boundary;
 mod changes;
 mod cluster_itself;
 mod environments;

@@ -9,6 +9,7 @@ mod kubernetes;
 mod probes;
 
 use crate::read::files::documents::for_each_object;
+use crate::read::repository::is_forbidden_link;
 use crate::text::problem::{InputError, InputErrors};
 use crate::text::source;
 use crate::text::source::table::{ERRORS_MAX, summarize_name_list};
@@ -56,6 +57,11 @@ impl Observations {
         for path in paths {
             let files = files_at(path).map_err(InputErrors::from)?;
             for file in files {
+                if file != *path && is_forbidden_link(path, &file) {
+                    let text = "is not read, because it is a link that leaves the repository. Pass its target too";
+                    observations.warnings.push(format!("{} {text}", file.display()));
+                    continue;
+                }
                 let is_data = file.extension().is_some_and(|found| DATA_EXTENSIONS.iter().any(|known| found == *known));
                 match observations.read_file(&file) {
                     Ok(()) => {}

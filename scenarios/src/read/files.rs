@@ -97,6 +97,7 @@ fn read_with_stdin(
     for (file, input) in (1..).zip(inputs).filter(|(_, input)| input.source_root.is_none()) {
         let earlier_errors = errors.len();
         let mut objects = ObjectSink::new(file, &input.path, count, diagnostics, on_item);
+        objects.refuses_toml = input.refuses_toml;
         if let Err(error) = read_input(input, stdin, &mut bytes, &mut objects, &mut traces) {
             errors.push(error);
         }
@@ -243,6 +244,14 @@ fn read_text(path: &Path, text: String, objects: &mut ObjectSink<'_>) -> Result<
     let manifests = helm_output::extract_manifests(&text);
     let with_helm_hint = |error| format_detection::helm_template_error(path, &manifests).unwrap_or(error);
     match format_detection::detect_format(path, &manifests)? {
+        FileFormat::Scenario if objects.refuses_toml => {
+            return Err(InputError::new(
+                path,
+                0,
+                "",
+                "expected YAML or JSON, found TOML; give the file the extension .toml",
+            ));
+        }
         FileFormat::Scenario => objects.emit(InputItem::Scenario(text)),
         FileFormat::Yaml => {
             yaml::read(manifests.as_bytes(), objects).map_err(with_helm_hint)?;

@@ -285,7 +285,8 @@ impl Release {
 /// never among them.
 fn is_read_in_full(directory: &Path, files: &[PathBuf]) -> bool {
     let mut is_read = true;
-    walk(directory, &mut |path, found| {
+    let was_followed = |link: &Path| files.iter().any(|file| file.starts_with(link));
+    walk(directory, &was_followed, &mut |path, found| {
         let is_manifest =
             path.extension().is_some_and(|it| ["yaml", "yml", "json", "jsonnet"].iter().any(|known| it == *known));
         is_read &= matches!(found, Found::Directory) || !is_manifest || files.iter().any(|file| file == path);

@@ -10,7 +10,7 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `folder`, `walk`, `listing` | the walk, with `--exclude` and `.ekssimignore` |
+//! | `folder`, `walk`, `listing` | the walk within the checkout, with `--exclude` and `.ekssimignore` |
 //! | `file_role`, `shape`, `settings_files` | whether a file is input |
 //! | `unit`, `units`, `roots`, `claims`, `values_files`, `gitops`, `contents` | what is deployed, with which values |
 //! | `terraform_roots`, `tfvars_files`, `neighbors` | the Terraform root modules, with which variables, and which of them can be joined |
@@ -107,6 +107,11 @@ pub struct FolderOptions<'a> {
 pub fn has_environment(directory: &Path, name: &str) -> bool {
     let paths = &[directory.to_owned()];
     Repository::read(Arguments::of(paths), &Renderer::new(true)).is_ok_and(|it| it.has_environment(name))
+}
+
+/// Returns whether an entry of a directory argument is a link that leaves its checkout.
+pub(crate) fn is_forbidden_link(directory: &Path, entry: &Path) -> bool {
+    entry.is_symlink() && !Folder::new(0, directory, false).is_ok_and(|folder| folder.may_follow(entry))
 }
 
 /// Returns the environment file that states what detection finds in a directory, or `None` if nothing is deployed there.
@@ -400,7 +405,7 @@ fn list(arguments: &Arguments<'_>) -> Result<(Listing, Option<EnvironmentFile>),
             }
             folder.is_recursive = true;
         }
-        listing.add(folder, arguments.options.excluded, &others)?;
+        listing.add(folder, arguments, &others)?;
         settings_files::adopt_design(&mut listing, arguments.paths.len() == 1)?;
     }
     Ok((listing, file))

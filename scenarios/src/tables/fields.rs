@@ -9,7 +9,7 @@ mod validation;
 
 pub(crate) use errors::Errors;
 pub(crate) use messages::{type_name, unknown_key_hint, unknown_name_message, unknown_top_level_key_hint};
-pub(crate) use validation::validate_table;
+pub(crate) use validation::{normalize_whitespace, validate_table};
 
 use super::tree::Line;
 use crate::text::problem::{expected_found_message, quoted};

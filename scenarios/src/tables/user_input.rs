@@ -1,5 +1,6 @@
-//! Merges the user's files (`-f`) into a scenario. The user's files provide the cluster and its workloads. The scenario
-//! provides the faults, changes and timing.
+//! Merges the user's files (`-f`) with each other, and into a scenario that has examples. The user's files provide the
+//! cluster and its workloads. The scenario provides the faults, changes and timing. [`super::own_scenario`] merges them
+//! with any other scenario.
 
 use super::fields::unknown_top_level_key_hint;
 use super::format::{KUBERNETES_OBJECT_KEYS, NORMAL_OPERATION, SCENARIO};
@@ -50,6 +51,10 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 38] = [
     "rendered",
 ];
 
+/// The keys that a design or a file of settings may provide too. In a scenario, they belong to its own run.
+const RUN_SETTING_KEYS: [&str; 7] =
+    ["start_time", "synthetic_requests", "settled", "exact", "run_on_fargate", "measured_load", "load_at"];
+
 pub(crate) fn can_user_provide_key(key: &str) -> bool {
     USER_PROVIDED_KEYS.contains(&key) || KUBERNETES_OBJECT_KEYS.iter().any(|known| known.name == key)
 }
@@ -71,18 +76,19 @@ const MERGED_LISTS: [&str; 10] = [
 
 /// The tables in which the scenario's values override the user's values, because the scenario exists to test these
 /// settings.
-const TABLES_WITH_SCENARIO_PRECEDENCE: [&str; 4] = ["instances", "network", "parameters", "scoring_strategy"];
+pub(super) const TABLES_WITH_SCENARIO_PRECEDENCE: [&str; 4] =
+    ["instances", "network", "parameters", "scoring_strategy"];
 
 /// The lists that define workloads. If the user provides any of these lists, the scenario's placeholder pods are
 /// dropped.
-const WORKLOAD_LISTS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
+pub(super) const WORKLOAD_LISTS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
 
 /// The lists whose entries are only examples if a scenario sets `example_workloads`. If the user provides workloads,
 /// these lists are removed from such a scenario, even if its other keys refer to their entries.
 const EXAMPLE_WORKLOAD_LISTS: [&str; 4] = ["deployments", "services", "load_balancers", "calls"];
 
 /// The keys of `[workload]` that generate pods.
-const GENERATING_KEYS: [&str; 4] = ["pods_per_node", "deployments", "cpu", "memory"];
+pub(super) const GENERATING_KEYS: [&str; 4] = ["pods_per_node", "deployments", "cpu", "memory"];
 
 /// Merges the user's tables into the scenario.
 pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
@@ -141,7 +147,7 @@ pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
 }
 
 /// Merges API clients by name. One without a name is called after its class.
-fn merge_clients(base: &Item, user: &Item) -> Item {
+pub(super) fn merge_clients(base: &Item, user: &Item) -> Item {
     fn name(client: &Item) -> Option<&str> {
         client.text("name").or(client.text("class"))
     }
@@ -153,7 +159,7 @@ fn merge_clients(base: &Item, user: &Item) -> Item {
 }
 
 /// Merges the user's service limits with the scenario's. The values that the scenario sets take precedence.
-fn merge_service_limits(scenario: &Item, user: &Item) -> Item {
+pub(super) fn merge_service_limits(scenario: &Item, user: &Item) -> Item {
     match scenario.node {
         Node::Flag(true) => user.clone(),
         Node::Table(_) if scenario.entries().is_empty() => user.clone(),
@@ -197,7 +203,7 @@ fn collect_strings<'i>(item: &'i Item, found: &mut Vec<&'i str>) {
 }
 
 /// Returns the `[workload]` table without the keys that generate pods. The keys for pod traces and load tests are kept.
-fn without_generated_pods(workload: &Item) -> Item {
+pub(super) fn without_generated_pods(workload: &Item) -> Item {
     let Node::Table(entries) = &workload.node else { return workload.clone() };
     let kept = entries.iter().filter(|entry| !GENERATING_KEYS.contains(&entry.key.as_str())).cloned();
     Item { line: workload.line, node: Node::Table(kept.collect()) }
@@ -218,14 +224,18 @@ fn append_missing(base: &Item, user: &Item) -> Item {
 /// Also returns the name, line and warning of each dropped key that deserves one: an unknown key, or one such as
 /// `faults`.
 pub(crate) fn extract_user_keys(scenario: Item) -> (Item, Vec<(String, Line, String)>) {
+    let is_scenario = scenario.get("duration").is_some();
     let Node::Table(entries) = scenario.node else { return (scenario, Vec::new()) };
-    let (kept, others): (Vec<Entry>, Vec<Entry>) =
-        entries.into_iter().partition(|entry| can_user_provide_key(&entry.key));
+    let is_kept = |key: &str| can_user_provide_key(key) || !is_scenario && RUN_SETTING_KEYS.contains(&key);
+    let (kept, others): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(|entry| is_kept(&entry.key));
     let warning = |key: &str| match key {
         "faults" | "changes" | "variants" | "created" => {
             Some("ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned())
         }
-        _ if SCENARIO.key(key).is_some() => None,
+        "title" | "question" => None,
+        _ if SCENARIO.key(key).is_some() => {
+            (!is_scenario).then(|| "ignored, because only the scenario or --set can state it".to_owned())
+        }
         _ => Some(format!("ignored, because the key is unknown{}", unknown_top_level_key_hint(key))),
     };
     let ignored = others.iter().filter_map(|it| Some((it.key.clone(), it.line, warning(&it.key)?))).collect();
@@ -244,7 +254,7 @@ pub(crate) fn merge_files(first: &Item, second: &Item) -> Item {
             Some(existing) if entry.key == "defects" => {
                 existing.item.node = Node::List([existing.item.items(), entry.item.items()].concat())
             }
-            Some(existing) if matches!(existing.item.node, Node::List(_)) => {
+            Some(existing) if matches!((&existing.item.node, &entry.item.node), (Node::List(_), Node::List(_))) => {
                 existing.item = merge_by_name(&existing.item, &entry.item)
             }
             // `true` only turns the limits on, and must not reset them.
@@ -281,32 +291,32 @@ pub(crate) fn replaced_service_limits<'i>(earlier: &'i Item, later: &'i Item) ->
 /// Resolves a scenario's CSV paths relative to `folder`. If the `cluster` key holds the path of an eksctl file, removes
 /// that key and returns the resolved path.
 pub(crate) fn resolve_paths_and_take_eksctl_path(scenario: &mut Item, folder: &Path) -> Option<PathBuf> {
-    let Node::Table(entries) = &mut scenario.node else { return None };
-    for entry in entries.iter_mut() {
-        match (entry.key.as_str(), &mut entry.item.node) {
-            ("workload", _) => resolve_relative_to(folder, &mut entry.item, "pods"),
-            ("traffic", Node::List(tables)) => {
-                tables.iter_mut().for_each(|table| resolve_relative_to(folder, table, "file"))
+    for item in paths_mut(scenario) {
+        if let Node::Text(path) = &mut item.node {
+            *path = folder.join(&*path).to_string_lossy().into_owned();
+        }
+    }
+    let eksctl_path = PathBuf::from(scenario.text("cluster")?);
+    scenario.remove("cluster");
+    Some(eksctl_path)
+}
+
+/// Returns every value of a file that names another file if it is a text.
+pub(crate) fn paths_mut(tables: &mut Item) -> Vec<&mut Item> {
+    let mut paths = Vec::new();
+    for entry in tables.entries_mut() {
+        match entry.key.as_str() {
+            "cluster" => paths.push(&mut entry.item),
+            "workload" => paths.extend(entry.item.get_mut("pods")),
+            "traffic" => {
+                if let Node::List(sources) = &mut entry.item.node {
+                    paths.extend(sources.iter_mut().filter_map(|source| source.get_mut("file")));
+                }
             }
             _ => {}
         }
     }
-    let is_path = |entry: &Entry| entry.key == "cluster" && matches!(entry.item.node, Node::Text(_));
-    let at = entries.iter().position(is_path)?;
-    match entries.remove(at).item.node {
-        Node::Text(path) => Some(folder.join(path)),
-        _ => unreachable!("the entry was checked to be a path"),
-    }
-}
-
-/// Resolves the path under `key` relative to `folder`.
-fn resolve_relative_to(folder: &Path, table: &mut Item, key: &str) {
-    let Node::Table(entries) = &mut table.node else { return };
-    for entry in entries.iter_mut().filter(|entry| entry.key == key) {
-        if let Node::Text(path) = &mut entry.item.node {
-            *path = folder.join(&*path).to_string_lossy().into_owned();
-        }
-    }
+    paths
 }
 
 /// Makes way for an eksctl file. A `cluster` that a dump shows becomes `observed_cluster`. One that is only stated is

@@ -1,9 +1,11 @@
 //! Reads input files as text, with clear errors for directories, pipes, devices, binary data and oversized files.
 
+pub(crate) mod limits;
 pub(crate) mod stream;
 pub(crate) mod table;
 pub(crate) mod terraform;
 
+use sim_kernel::Digest;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
@@ -52,6 +54,19 @@ pub fn read(path: &Path, max_size_mib: u64, expected: &str) -> Result<String, Un
         let why = format!("this line is not valid UTF-8; expected {expected}, saved as UTF-8");
         Unreadable { line, why }
     })
+}
+
+/// Returns a digest of a regular file's bytes, without holding them all in memory.
+pub(crate) fn digest_of(path: &Path) -> Option<Digest> {
+    let file = path.is_file().then(|| File::open(path).ok())??;
+    let mut digest = Digest::EMPTY;
+    loop {
+        let mut block = digest.to_string().into_bytes();
+        if (&file).take(1 << 20).read_to_end(&mut block).ok()? == 0 {
+            return Some(digest);
+        }
+        digest = Digest::of_bytes(&block);
+    }
 }
 
 /// Returns whether a character must be escaped in output files. This applies to control characters and to Unicode

@@ -5,6 +5,7 @@ mod difference;
 mod typed_accessors;
 
 use crate::text::problem::{InputError, InputErrors, copy_paste_hint};
+use crate::text::source::limits::DOCUMENT_VALUES_MAX;
 use granit_parser::{Event, Parser, ScalarStyle, Span};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,6 +14,8 @@ pub(crate) use typed_accessors::{IntOrPercent, ReadStatus, Redaction};
 
 /// The maximum number of nodes in a file after alias expansion, which guards against alias bombs.
 const NODES_MAX: usize = 200_000;
+/// The bytes that anchors and aliases may copy, for each node that a text may have. An alias of a long string is one node.
+const COPIED_BYTES_PER_NODE: usize = 128;
 /// The maximum nesting depth after alias expansion. The limit keeps recursive functions from overflowing the stack.
 const DEPTH_MAX: usize = 100;
 
@@ -234,13 +237,23 @@ pub(crate) fn parse_documents(file: &Path, text: &str) -> Result<Documents, Inpu
 
 /// Parses a part of a YAML file. `lines_before` is the number of lines that precede `text` in the file.
 ///
-/// For a long text, the limit on the number of nodes grows to the text's length in bytes. Any YAML tag is accepted,
-/// because kubectl, Helm and Kustomize ignore unknown tags.
+/// For a long text, the limit on the number of nodes grows to the text's length in bytes, up to the limit of a document.
+/// Any YAML tag is accepted, because kubectl, Helm and Kustomize ignore unknown tags.
 ///
 /// # Errors
 /// Fails on the first syntax error.
 pub(crate) fn parse_fragment(file: &Path, text: &str, lines_before: usize) -> Result<Documents, InputError> {
-    read(text, TreeBuilder { accepts_any_tag: true, ..TreeBuilder::new(file, lines_before, text.len().max(NODES_MAX)) })
+    let nodes_max = text.len().clamp(NODES_MAX, DOCUMENT_VALUES_MAX);
+    read(text, TreeBuilder { accepts_any_tag: true, ..TreeBuilder::new(file, lines_before, nodes_max) })
+}
+
+/// Like [`parse_fragment`], for one of many items that are in memory at once. Each gets only its share of the nodes.
+///
+/// # Errors
+/// Fails on the first syntax error.
+pub(crate) fn parse_list_item(file: &Path, text: &str, lines_before: usize) -> Result<Documents, InputError> {
+    let nodes_max = (text.len() + 1).min(DOCUMENT_VALUES_MAX);
+    read(text, TreeBuilder { accepts_any_tag: true, ..TreeBuilder::new(file, lines_before, nodes_max) })
 }
 
 fn read(text: &str, mut builder: TreeBuilder<'_>) -> Result<Documents, InputError> {
@@ -297,6 +310,7 @@ struct PartialMapping {
 struct AnchoredNode {
     node: Node,
     node_count: usize,
+    bytes: usize,
     height: usize,
 }
 
@@ -308,6 +322,7 @@ struct TreeBuilder<'a> {
     collection_stack: Vec<PartialCollection>,
     anchors: BTreeMap<usize, AnchoredNode>,
     node_count: usize,
+    copied_bytes: usize,
     roots: Vec<Node>,
     duplicate_keys: Vec<InputError>,
 }
@@ -323,6 +338,7 @@ impl<'a> TreeBuilder<'a> {
             collection_stack: open,
             anchors: BTreeMap::new(),
             node_count: 0,
+            copied_bytes: 0,
             roots,
             duplicate_keys,
         }
@@ -394,7 +410,7 @@ impl<'a> TreeBuilder<'a> {
         let Some(anchored) = self.anchors.get(&anchor) else {
             return Err(self.error(line, "the alias refers to an anchor that contains it".to_owned()));
         };
-        let (nodes, height) = (anchored.node_count, anchored.height);
+        let (nodes, bytes, height) = (anchored.node_count, anchored.bytes, anchored.height);
         if self.node_count + nodes > self.nodes_max {
             return Err(self.error(line, format!("the aliases expand to more than {} values", self.nodes_max)));
         }
@@ -403,7 +419,17 @@ impl<'a> TreeBuilder<'a> {
         }
         let node = anchored.node.clone();
         self.node_count += nodes;
+        self.count_copy(bytes, line)?;
         self.add_to_parent(node, height, line)
+    }
+
+    fn count_copy(&mut self, bytes: usize, line: usize) -> Result<(), InputError> {
+        self.copied_bytes += bytes;
+        let bytes_max = self.nodes_max * COPIED_BYTES_PER_NODE;
+        if self.copied_bytes > bytes_max {
+            return Err(self.error(line, format!("the aliases expand to more than {} kB", bytes_max / 1000)));
+        }
+        Ok(())
     }
 
     /// Adds a fully parsed node to its parent. If the node has a YAML anchor, also stores a copy for later aliases.
@@ -414,7 +440,9 @@ impl<'a> TreeBuilder<'a> {
         }
         let line = node.line;
         if anchor > 0 {
-            let kept = AnchoredNode { node: node.clone(), node_count: count_nodes(&node), height };
+            let bytes = count_bytes(&node);
+            self.count_copy(bytes, line)?;
+            let kept = AnchoredNode { node: node.clone(), node_count: count_nodes(&node), bytes, height };
             self.anchors.insert(anchor, kept);
         }
         self.add_to_parent(node, height, line)
@@ -489,6 +517,16 @@ fn count_nodes(node: &Node) -> usize {
         Value::List(items) => 1 + items.iter().map(count_nodes).sum::<usize>(),
         Value::Map(entries) => 1 + entries.iter().map(|entry| count_nodes(&entry.node)).sum::<usize>(),
     }
+}
+
+/// Returns about how much memory a tree takes.
+fn count_bytes(node: &Node) -> usize {
+    let inner = match &node.value {
+        Value::Scalar { text, .. } => text.len(),
+        Value::List(items) => items.iter().map(count_bytes).sum(),
+        Value::Map(entries) => entries.iter().map(|entry| entry.key.len() + count_bytes(&entry.node)).sum(),
+    };
+    size_of::<Node>() + inner
 }
 
 impl PartialMapping {
@@ -621,6 +659,8 @@ mod tests {
             text.push_str(&format!("a{level}: &a{level} [{aliases}]\n"));
         }
         assert!(read(&text).expect_err("too many values").contains("aliases expand"));
+        let long = format!("a: &a {}\nb: [{}]\n", "x".repeat(100_000), "*a, ".repeat(100_000));
+        assert!(read(&long).expect_err("too many bytes").contains("aliases expand"));
         let deep = format!("a: {}{}", "[".repeat(150), "]".repeat(150));
         assert!(read(&deep).expect_err("too deep").contains("nested"));
     }

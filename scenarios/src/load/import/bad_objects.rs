@@ -135,6 +135,7 @@ impl InputFiles<'_> {
         let (name, reason) = match object.name() {
             // The text of a syntax error may quote a secret.
             _ if !object.exists() => ("an object".to_owned(), "it is not valid YAML".to_owned()),
+            "" if object.kind().is_empty() => ("an object".to_owned(), format!("{field}{problem}")),
             name => (format!("{} {name}", object.kind()).trim().to_owned(), format!("{field}{problem}")),
         };
         let remedy = match input.rendered.as_ref().is_some_and(|(_, it)| it.release.is_some()) {

@@ -3,6 +3,7 @@
 use super::dropped_fields::ObjectPart;
 use super::object_sink::ObjectSink;
 use crate::text::problem::InputError;
+use crate::text::source::limits::{DOCUMENT_BYTES_MAX, DOCUMENT_VALUES_MAX, too_large_message};
 use crate::text::yaml::{Entry, Node, Value};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::error::Category;
@@ -13,8 +14,7 @@ use std::io::{self, Read};
 /// Reads all JSON values of a stream, which may be the concatenated output of several kubectl commands.
 pub(super) fn read(reader: impl Read, objects: &mut ObjectSink<'_>) -> Result<(), InputError> {
     let context = Context::default();
-    let reader =
-        LineCounter { reader, lines: &context.line_break_count, buffer: vec![0; 1 << 16], position: 0, end: 0 };
+    let reader = LineCounter { reader, context: &context, buffer: vec![0; 1 << 16], position: 0, end: 0 };
     let mut json = serde_json::Deserializer::from_reader(reader);
     while json.end().is_err() {
         let read = DocumentVisitor { context: &context, objects }.deserialize(&mut json);
@@ -23,6 +23,7 @@ pub(super) fn read(reader: impl Read, objects: &mut ObjectSink<'_>) -> Result<()
         }
         let node = read.map_err(|error| context.abort_error.take().unwrap_or_else(|| syntax_error(&error, objects)))?;
         node.map_or(Ok(()), |node| objects.process_document(node))?;
+        context.size.take();
     }
     Ok(())
 }
@@ -43,11 +44,19 @@ fn syntax_error(error: &serde_json::Error, objects: &ObjectSink<'_>) -> InputErr
     InputError::new(objects.path, error.line(), "", why)
 }
 
+/// How much of a document, or of an item of its list, has been read.
+#[derive(Clone, Copy, Default)]
+struct Size {
+    bytes: usize,
+    values: usize,
+}
+
 /// The state that all visitors of a stream share.
 #[derive(Default)]
 struct Context {
     /// The number of line breaks read so far.
     line_break_count: Cell<usize>,
+    size: Cell<Size>,
     /// The input error that aborted parsing.
     abort_error: RefCell<Option<InputError>>,
     /// The duplicate keys, with their lines.
@@ -57,6 +66,26 @@ struct Context {
 impl Context {
     fn current_line(&self) -> usize {
         self.line_break_count.get() + 1
+    }
+
+    fn count_values<E: Error>(&self, count: usize) -> Result<(), E> {
+        self.size.update(|size| Size { values: size.values + count, ..size });
+        if self.size.get().values > DOCUMENT_VALUES_MAX {
+            return Err(E::custom(format!("this object has more than {DOCUMENT_VALUES_MAX} values")));
+        }
+        Ok(())
+    }
+
+    /// Reads the next item of a list of objects. It has its own limits, and adds nothing to the size of the list.
+    fn next_item<'de, A: SeqAccess<'de>>(
+        &self,
+        items: &mut A,
+        objects: &mut ObjectSink<'_>,
+    ) -> Result<Option<Option<Node>>, A::Error> {
+        let of_list = self.size.take();
+        let item = items.next_element_seed(DocumentVisitor { context: self, objects })?;
+        self.size.set(of_list);
+        Ok(item)
     }
 
     fn abort_on_error<T, E: Error>(&self, result: Result<T, InputError>) -> Result<T, E> {
@@ -83,10 +112,10 @@ impl Context {
     }
 }
 
-/// A reader that counts lines and skips indentation. It returns one byte per call, which is how `serde_json` reads.
+/// A reader that counts lines and bytes, and skips indentation. It returns one byte per call, which is how `serde_json` reads.
 struct LineCounter<'c, R> {
     reader: R,
-    lines: &'c Cell<usize>,
+    context: &'c Context,
     buffer: Vec<u8>,
     position: usize,
     end: usize,
@@ -95,13 +124,17 @@ struct LineCounter<'c, R> {
 impl<R: Read> Read for LineCounter<'_, R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         if self.position == self.end {
+            if self.context.size.get().bytes > DOCUMENT_BYTES_MAX {
+                return Err(io::Error::other(too_large_message("object")));
+            }
             (self.position, self.end) = (0, self.reader.read(&mut self.buffer)?);
+            self.context.size.update(|size| Size { bytes: size.bytes + self.end, ..size });
         }
         let (Some(byte), true) = (into.first_mut(), self.position < self.end) else { return Ok(0) };
         *byte = self.buffer[self.position];
         self.position += 1;
         if *byte == b'\n' {
-            self.lines.set(self.lines.get() + 1);
+            self.context.line_break_count.update(|count| count + 1);
             // JSON strings cannot span lines, so spaces after a line break are always indentation. Skip them, because
             // they make up half of kubectl's output.
             self.position += self.buffer[self.position..self.end].iter().take_while(|byte| **byte == b' ').count();
@@ -157,7 +190,7 @@ impl<'de> Visitor<'de> for DocumentVisitor<'_, '_, '_> {
     /// Reads a top-level array, as jq writes it.
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let DocumentVisitor { context, objects } = self;
-        while let Some(node) = items.next_element_seed(DocumentVisitor { context, objects: &mut *objects })? {
+        while let Some(node) = context.next_item(&mut items, objects)? {
             node.map_or(Ok(()), |node| context.abort_on_error(objects.process_document(node)))?;
         }
         Ok(None)
@@ -188,8 +221,9 @@ impl<'de> Visitor<'de> for ItemsVisitor<'_, '_, '_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let (context, objects) = (self.context, self.objects);
         let mut items_without_kind = Vec::new();
-        while let Some(node) = items.next_element_seed(DocumentVisitor { context, objects: &mut *objects })? {
+        while let Some(node) = context.next_item(&mut items, objects)? {
             items_without_kind.extend(node);
+            context.abort_on_error(objects.check_count(items_without_kind.len(), context.current_line()))?;
         }
         Ok(items_without_kind)
     }
@@ -242,6 +276,7 @@ fn read_entry<'de, A: MapAccess<'de>>(
     map: &mut A,
 ) -> Result<Option<Entry>, A::Error> {
     let Some(KeptKey { line, text, part }) = key else { return map.next_value::<IgnoredAny>().map(|_| None) };
+    context.count_values::<A::Error>(2)?;
     let node = map.next_value_seed(ValueVisitor { context, part, line })?;
     Ok(Some(Entry { key: text, line, node }))
 }
@@ -327,6 +362,7 @@ impl<'de> DeserializeSeed<'de> for ElementVisitor<'_> {
     type Value = Node;
 
     fn deserialize<D: Deserializer<'de>>(self, json: D) -> Result<Node, D::Error> {
+        self.0.context.count_values::<D::Error>(1)?;
         json.deserialize_any(ValueVisitor { line: self.0.context.current_line(), ..self.0 })
     }
 }

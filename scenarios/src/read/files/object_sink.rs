@@ -21,6 +21,8 @@ pub(super) struct ObjectSink<'a> {
     pub has_eksctl_config: bool,
     /// Whether objects that the importer does not know are passed on too.
     pub accepts_any_object: bool,
+    /// See [`super::InputFile::refuses_toml`].
+    pub refuses_toml: bool,
     pub errors: Vec<InputError>,
     diagnostics: &'a mut Diagnostics,
     on_item: &'a mut dyn FnMut(u32, InputItem),
@@ -40,6 +42,7 @@ impl<'a> ObjectSink<'a> {
             total_object_count: count,
             has_eksctl_config: false,
             accepts_any_object: false,
+            refuses_toml: false,
             errors: Vec::new(),
             diagnostics,
             on_item,
@@ -125,13 +128,7 @@ impl<'a> ObjectSink<'a> {
 
     fn process_object(&mut self, mut node: Node) -> Result<(), InputError> {
         self.total_object_count += 1;
-        if self.total_object_count > OBJECTS_MAX {
-            let why = format!(
-                "the input exceeds the total limit of {OBJECTS_MAX} objects; omit kinds that are not needed, such as \
-                 events"
-            );
-            return Err(InputError::new(self.path, node.line, "", why));
-        }
+        self.check_count(0, node.line)?;
         if self.accepts_any_object {
             (self.on_item)(self.file, InputItem::Object(node));
             return Ok(());
@@ -147,6 +144,18 @@ impl<'a> ObjectSink<'a> {
                 (self.on_item)(self.file, InputItem::Object(node));
             }
             Err(error) => self.errors.push(error),
+        }
+        Ok(())
+    }
+
+    /// Fails if there are too many objects, together with the `waiting` items of a list whose kind is not known yet.
+    pub fn check_count(&self, waiting: usize, line: usize) -> Result<(), InputError> {
+        if self.total_object_count + waiting > OBJECTS_MAX {
+            let why = format!(
+                "the input exceeds the total limit of {OBJECTS_MAX} objects; omit kinds that are not needed, such as \
+                 events"
+            );
+            return Err(InputError::new(self.path, line, "", why));
         }
         Ok(())
     }

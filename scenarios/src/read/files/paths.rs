@@ -34,6 +34,8 @@ pub(crate) struct InputFile {
     pub kept_text: Option<Arc<str>>,
     /// The files from which it was rendered.
     pub source_files: Vec<PathBuf>,
+    /// Whether it was found under a name that is not TOML's, so that nothing has checked the paths in such a text.
+    pub refuses_toml: bool,
     is_stdin: bool,
 }
 

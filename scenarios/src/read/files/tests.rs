@@ -245,6 +245,44 @@ fn folders_are_read_as_kubectl_reads_them() {
 
 const DUMP: &str = include_str!("../../../tests/data/dump.yaml");
 
+/// Reads `start`, followed by `piece` without end.
+fn error_of_endless_input(start: &str, piece: &str) -> String {
+    struct Endless(io::Cursor<String>);
+    impl Read for Endless {
+        fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+            self.0.set_position(self.0.position() % self.0.get_ref().len() as u64);
+            self.0.read(into)
+        }
+    }
+    let mut stdin = start.as_bytes().chain(Endless(io::Cursor::new(piece.repeat(10_000))));
+    let inputs = [InputFile::named(0, Path::new("-"))];
+    read_with_stdin(&mut stdin, &inputs, &mut Diagnostics::default(), &mut |_, _| {})
+        .expect_err("too large")
+        .to_string()
+}
+
+#[test]
+#[ignore = "slow"]
+fn yaml_document_has_a_size_limit() {
+    let error = error_of_endless_input("kind: Pod\n---\nkind: Pod\nspec: ", "x");
+    assert_eq!(error.trim_end(), "stdin:4: this object exceeds the limit of 64 MiB");
+}
+
+#[test]
+#[ignore = "slow"]
+fn json_document_has_a_size_limit() {
+    let error = error_of_endless_input("{\"items\": [{\"kind\": \"Pod\"},\n{\"spec\": \"", "x");
+    assert_eq!(error.trim_end(), "stdin:2: this object exceeds the limit of 64 MiB");
+}
+
+#[test]
+#[ignore = "slow"]
+fn json_list_may_exceed_the_limit_of_a_document() {
+    let item = format!("{{\"kind\": \"Pod\",\n{}\"spec\": {{}}}}", format!("{}\n", " ".repeat(999)).repeat(70));
+    let list = format!("{{\"kind\": \"List\", \"items\": [{}]}}", vec![item; 1000].join(","));
+    assert_eq!(parse_objects(&list).len(), 1000);
+}
+
 /// Reads a text, and streams lists item by item once they exceed `document_max` bytes.
 fn read_streaming(text: &str, document_max: usize) -> Result<Vec<InputItem>, InputError> {
     let (mut items, mut diagnostics) = (Vec::new(), Diagnostics::default());

@@ -3,16 +3,15 @@
 use super::object_sink::{self, ObjectSink};
 use super::{InputItem, fast_yaml, helm_output};
 use crate::text::problem::InputError;
-use crate::text::yaml::{Documents, Node, Value, parse_fragment};
-use std::io::BufRead;
+use crate::text::source::limits::{DOCUMENT_BYTES_MAX, DOCUMENT_VALUES_MAX, too_large_message};
+use crate::text::yaml::{Documents, Node, Value, parse_fragment, parse_list_item};
+use std::io::{BufRead, Read};
 use std::path::Path;
 use std::thread;
 
 /// The maximum size in bytes of a document that is parsed in one piece. A longer document is parsed one list item at a
 /// time. The result is the same, unless a YAML alias refers to another item.
 const STREAMING_THRESHOLD_BYTES: usize = 4 << 20;
-/// The maximum size in bytes of a list item, or of any other text that cannot be split further.
-const FRAGMENT_BYTES_MAX: usize = 64 << 20;
 
 /// Reads all documents of a stream.
 pub(super) fn read(reader: impl BufRead, objects: &mut ObjectSink<'_>) -> Result<(), InputError> {
@@ -31,8 +30,11 @@ pub(super) fn read_with_streaming_threshold(
     for number in 1.. {
         line.clear();
         let input_error = |why: String| InputError::new(objects.path, number, "", why);
-        if reader.read_until(b'\n', &mut line).map_err(|error| input_error(error.to_string()))? == 0 {
-            break;
+        let mut limited = reader.by_ref().take(DOCUMENT_BYTES_MAX as u64 + 1);
+        match limited.read_until(b'\n', &mut line).map_err(|error| input_error(error.to_string()))? {
+            0 => break,
+            length if length > DOCUMENT_BYTES_MAX => return Err(input_error(too_large_message("object"))),
+            _ => {}
         }
         let text = str::from_utf8(&line).map_err(|_| input_error("the file is not valid UTF-8".to_owned()))?;
         let text = section.keep_or_blank_line(text);
@@ -115,11 +117,10 @@ impl Document {
         self.is_after_items_key |= self.items.is_empty() && !self.has_flushed_items && line.trim_end() == "items:";
         self.buffered_bytes += line.len();
         let part = self.current_fragment(is_in_list);
-        part.text.push_str(line);
-        if part.text.len() > FRAGMENT_BYTES_MAX {
-            let why = format!("this object exceeds the limit of {} MiB", FRAGMENT_BYTES_MAX >> 20);
-            return Err(InputError::new(objects.path, number, "", why));
+        if part.text.len() + line.len() > DOCUMENT_BYTES_MAX {
+            return Err(InputError::new(objects.path, part.line, "", too_large_message("object")));
         }
+        part.text.push_str(line);
         Ok(())
     }
 
@@ -139,6 +140,7 @@ impl Document {
             for list in take_roots_and_warn_of_duplicates(documents?, objects) {
                 let Value::List(items) = list.value else { continue };
                 for item in items {
+                    objects.check_count(self.items_without_kind.len(), item.line)?;
                     self.items_without_kind.extend(objects.process_list_item(item)?);
                 }
             }
@@ -204,9 +206,11 @@ fn parse_items_in_parallel(
     items: &[Fragment],
     keeps_all_fields: bool,
 ) -> Vec<Result<Documents, InputError>> {
-    let parse = |item: &Fragment| match (!keeps_all_fields).then(|| fast_yaml::read(&item.text, item.line)).flatten() {
+    // The fast reader does not count values, but each takes at least a byte.
+    let is_fast = |item: &Fragment| !keeps_all_fields && item.text.len() <= DOCUMENT_VALUES_MAX;
+    let parse = |item: &Fragment| match is_fast(item).then(|| fast_yaml::read(&item.text, item.line)).flatten() {
         Some(node) => Ok(Documents { roots: vec![node], duplicate_keys: Vec::new() }),
-        None => parse_fragment(path, &item.text, item.line - 1),
+        None => parse_list_item(path, &item.text, item.line - 1),
     };
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let chunk = items.len().div_ceil(cores).max(1);

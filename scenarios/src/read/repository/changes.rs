@@ -10,7 +10,9 @@ use super::render::{Kustomization, Settings, Source};
 use super::roots::is_named_as_base;
 use super::unit::Unit;
 use super::values_files::has_keys_of_a_chart;
+use crate::read::files::UNSTREAMED_FILE_BYTES_MAX;
 use crate::read::terraform::path_without_secrets;
+use crate::text::source;
 use crate::text::yaml::parse_documents;
 use ekssim_terraform::is_configuration_file;
 use sim_eks::list_format::{ListStyle, short_list};
@@ -28,9 +30,17 @@ impl Repository<'_> {
         (folder, self.listing.folders[folder].relative(path))
     }
 
+    /// Returns bytes that change whenever a file does. For a small file in the repository, they are its own.
     fn bytes_of(&self, (folder, path): &Name) -> Option<Vec<u8>> {
-        let path = self.listing.folders.get(*folder)?.root.join(path);
-        path.is_file().then(|| std::fs::read(path).ok())?
+        let folder = self.listing.folders.get(*folder)?;
+        let path = folder.root.join(path);
+        if !folder.may_read(&path) && !(path.is_symlink() && folder.may_follow(&path)) {
+            return Some(path.read_link().ok()?.into_os_string().into_encoded_bytes());
+        }
+        if path.metadata().ok().filter(|it| it.is_file())?.len() > UNSTREAMED_FILE_BYTES_MAX {
+            return Some(source::digest_of(&path)?.to_string().into_bytes());
+        }
+        std::fs::read(path).ok()
     }
 
     fn deployed_units(&self) -> impl Iterator<Item = &Unit> {
@@ -83,7 +93,7 @@ impl Repository<'_> {
         for file in files().filter(|file| !judged.contains(&file.path)) {
             unjudged.extend(reason(file).map(|reason| (self.name_of(file.folder, &file.path), reason)));
             if file.role == Role::Chart {
-                super::walk(&file.path.with_file_name("templates"), &mut |path, _| {
+                self.listing.folders[file.folder].walk(&file.path.with_file_name("templates"), &mut |path, _| {
                     unjudged.insert(self.name_of(file.folder, path), "and it was not read");
                     true
                 });

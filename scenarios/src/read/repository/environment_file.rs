@@ -344,6 +344,7 @@ impl Parser<'_> {
         let [release, namespace] = ["release", "namespace"].map(|key| self.name(&table.get(key)?));
         let field = self.required(table, "path")?;
         let directory = self.path(&field, "a directory with a Chart.yaml", |it| it.join(CHART_FILE).is_file())?;
+        self.resolve(&field, &directory.join(CHART_FILE).to_string_lossy())?;
         let release = release.unwrap_or_else(|| release_name(&directory));
         Some(Chart { values, ..Chart::new(directory, release, namespace) })
     }

@@ -68,6 +68,14 @@ impl Role {
         Role::Skipped(DiagnosticKind::SkippedScenario, NoteTopic::SKIPPED_SCENARIO_TEXT.to_owned())
     }
 
+    fn may_be_deployed(&self) -> bool {
+        self.is_input()
+            || matches!(
+                self,
+                Role::TerraformSource { defines_cluster: true } | Role::Skipped(DiagnosticKind::UnreadFile, _)
+            )
+    }
+
     /// Whether the file is read as it is.
     pub fn is_input(&self) -> bool {
         matches!(self, Role::Objects | Role::Infrastructure | Role::Measurement | Role::Settings(_) | Role::Limits)
@@ -77,7 +85,7 @@ impl Role {
 pub(super) fn role_of(path: &Path) -> Role {
     let name = file_name(path);
     let lower = name.to_lowercase();
-    let extension = lower.trim_end_matches(".gz").rsplit_once('.').map_or("", |(_, extension)| extension);
+    let extension = extension_of(&lower);
     match &*name {
         CHART_FILE => return Role::Chart,
         IGNORE_FILE => return Role::IgnoreFile,
@@ -98,6 +106,37 @@ pub(super) fn role_of(path: &Path) -> Role {
         }
         Err(_) => return Role::Ignored,
     };
+    // UTF-32, and UTF-16 without a byte order mark, put zeros between the letters. Without them, the text shows what the
+    // file is for, although not what it says.
+    if head.contains('\0')
+        && role_of_text(path, &head.replace(['\0', char::REPLACEMENT_CHARACTER], "")).may_be_deployed()
+    {
+        return Role::unread("not read, because it is not text in UTF-8. Save it as UTF-8, or exclude it");
+    }
+    role_of_text(path, &head)
+}
+
+/// Returns whether a file's name suggests input, or a template of it.
+pub(super) fn may_be_input_by_name(path: &Path) -> bool {
+    let name = file_name(path);
+    let lower = name.to_lowercase();
+    let is_known = |it: &str| EXTENSIONS.contains(&it) || it == "toml";
+    let is_copy = name.ends_with('~') || COPY_EXTENSIONS.contains(&extension_of(&lower));
+    !is_copy && (lower.split('.').skip(1).any(is_known) || terraform::is_source_file(path))
+        || KUSTOMIZATION_FILES.contains(&&*name)
+        || name == IGNORE_FILE
+}
+
+fn extension_of(lowercase_name: &str) -> &str {
+    lowercase_name.trim_end_matches(".gz").rsplit_once('.').map_or("", |(_, extension)| extension)
+}
+
+/// `head` is the start of the file's text.
+fn role_of_text(path: &Path, head: &str) -> Role {
+    let name = file_name(path);
+    let lower = name.to_lowercase();
+    let extension = extension_of(&lower);
+    let is_known = EXTENSIONS.contains(&extension);
     let start = &head[..(0..=head.len().min(1 << 16)).rfind(|at| head.is_char_boundary(*at)).unwrap_or(0)];
     let is_dump = is_cluster_info_dump(start) && start.contains("\n==== START logs for ");
     if terraform::is_source_file(path) {
@@ -119,9 +158,9 @@ pub(super) fn role_of(path: &Path) -> Role {
             }
         }
     } else if is_known {
-        role_of_structured(path, &head, ["yaml", "yml"].contains(&extension))
+        role_of_structured(path, head, ["yaml", "yml"].contains(&extension))
     } else if extension == "toml" {
-        settings_files::role_of(path)
+        settings_files::role_of(path, start)
     } else if extension == "txt" && metrics::is_top_pods_output(start) {
         role_of_kubectl_top(path, start)
     } else {

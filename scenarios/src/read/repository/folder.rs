@@ -1,9 +1,9 @@
-//! A directory argument: the names of the paths in it, and the repository that rendering may not leave.
+//! A directory argument: the names of the paths in it, and the repository that nothing in it may leave.
 
 use super::remote_charts::STORE;
-use super::walk::Exclusions;
-use ekssim_terraform::Access;
+use super::walk::{Exclusions, Found, walk};
 pub(super) use ekssim_terraform::normalized;
+use ekssim_terraform::{Access, is_configuration_file};
 use std::path::{Component, Path, PathBuf};
 
 pub(super) const KUSTOMIZATION_FILES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -44,6 +44,28 @@ impl Folder {
 
     pub fn may_read(&self, path: &Path) -> bool {
         matches!(self.access(path), Access::Allowed(_))
+    }
+
+    /// Without Git, `envs/prod` may still use the Terraform source in the working directory.
+    pub fn module_boundary(&self) -> Option<PathBuf> {
+        let working = Path::new(".").canonicalize().ok()?;
+        (self.root.starts_with(&working) && !self.boundary.join(".git").exists()).then_some(working)
+    }
+
+    /// Returns whether a link stays within the repository.
+    pub fn may_follow(&self, link: &Path) -> bool {
+        if !link.exists() {
+            let (Ok(directory), Ok(target)) = (parent(link).canonicalize(), link.read_link()) else { return false };
+            return normalized(&directory.join(target)).starts_with(&self.boundary);
+        }
+        self.may_read(link)
+            || is_configuration_file(link)
+                && matches!(Access::of(link, self.module_boundary().as_slice()), Access::Allowed(real) if is_configuration_file(&real))
+    }
+
+    /// Walks through a directory without leaving the repository. See [`walk`].
+    pub fn walk(&self, directory: &Path, visit: &mut dyn FnMut(&Path, Found<'_>) -> bool) {
+        walk(directory, &|link| self.may_follow(link), visit);
     }
 
     /// Returns the path from this folder, which is the same in every checkout.

@@ -1,12 +1,12 @@
 //! Lists the files of the directory arguments, each with its role.
 
+use super::Arguments;
 use super::environment_file::ENVIRONMENT_FILE;
-use super::file_role::{Role, role_of, start_of};
+use super::file_role::{Role, may_be_input_by_name, role_of};
 use super::folder::{CHART_FILE, Folder, file_name, kustomization_file, parent};
-use super::walk::{Exclusions, Found, IGNORE_FILE, walk};
+use super::walk::{Exclusions, Found, IGNORE_FILE};
 use crate::text::problem::InputError;
 use crate::text::source::describe_io_error;
-use ekssim_terraform::is_git_metadata;
 use sim_kernel::SortedSet;
 use std::path::{Path, PathBuf};
 
@@ -40,15 +40,16 @@ pub(super) struct ClosedFile {
 }
 
 impl Listing {
-    /// Adds a folder, without the paths that match `patterns`, and without the directories `others`.
-    pub fn add(&mut self, mut folder: Folder, patterns: &[String], others: &[PathBuf]) -> Result<(), InputError> {
+    /// Adds a folder, without the excluded paths, and without the directories `others`.
+    pub fn add(&mut self, mut folder: Folder, arguments: &Arguments<'_>, others: &[PathBuf]) -> Result<(), InputError> {
         let mut exclusions = Exclusions::default();
-        for pattern in patterns {
+        for pattern in arguments.options.excluded {
             exclusions
                 .add_option(&folder.root, pattern)
                 .map_err(|it| InputError::new(Path::new("--exclude"), 0, "", it))?;
         }
-        let mut walker = Walker { index: self.folders.len(), folder: &folder, exclusions, closed: None, error: None };
+        let (index, paths) = (self.folders.len(), arguments.paths);
+        let mut walker = Walker { index, folder: &folder, paths, exclusions, closed: None, error: None };
         let outer: Vec<&Path> = folder.root.ancestors().take_while(|it| it.starts_with(&folder.boundary)).collect();
         for directory in outer.into_iter().rev() {
             walker.read_ignore_file(directory);
@@ -58,7 +59,7 @@ impl Listing {
             }
         }
         let mut count = 0;
-        walk(&folder.root, &mut |path, found| {
+        folder.walk(&folder.root, &mut |path, found| {
             count += 1;
             count <= ENTRIES_MAX && !others.iter().any(|other| other == path) && walker.visit(self, path, found)
         });
@@ -85,6 +86,8 @@ impl Listing {
 struct Walker<'f> {
     index: usize,
     folder: &'f Folder,
+    /// All arguments.
+    paths: &'f [PathBuf],
     exclusions: Exclusions,
     /// The directory that is searched for input but not read, with the reason.
     closed: Option<(PathBuf, &'static str)>,
@@ -93,18 +96,31 @@ struct Walker<'f> {
 
 impl Walker<'_> {
     fn read_ignore_file(&mut self, directory: &Path) {
-        if let Err((line, problem)) = self.exclusions.add_file_of(directory) {
-            self.error = Some(InputError::new(&self.folder.shown(&directory.join(IGNORE_FILE)), line, "", problem));
+        let file = directory.join(IGNORE_FILE);
+        if (!file.is_symlink() || self.folder.may_read(&file))
+            && let Err((line, problem)) = self.exclusions.add_file_of(directory)
+        {
+            self.error = Some(InputError::new(&self.folder.shown(&file), line, "", problem));
         }
+    }
+
+    /// Nothing behind the link is opened, so its name decides whether it may hide input.
+    fn role_of_forbidden_link(&self, link: &Path) -> Role {
+        let may_be_directory = link.is_dir() || !link.exists() && link.extension().is_none();
+        let named = self.paths.iter().filter_map(|it| it.canonicalize().ok());
+        let mut outside =
+            named.filter(|it| !it.starts_with(&self.folder.boundary) && !self.folder.root.starts_with(it));
+        let is_named = link.canonicalize().is_ok_and(|target| outside.any(|it| target.starts_with(it)));
+        if is_named || !may_be_directory && !may_be_input_by_name(link) {
+            return Role::Ignored;
+        }
+        Role::unread("not read, because it is a link that leaves the repository. Pass its target too, or exclude it")
     }
 
     fn visit(&mut self, listing: &mut Listing, path: &Path, found: Found<'_>) -> bool {
         self.closed.take_if(|(directory, _)| !path.starts_with(directory));
         if self.exclusions.excludes(path, !matches!(found, Found::File)) && !path.ends_with(IGNORE_FILE) {
             listing.excluded.insert(path.to_owned());
-            return false;
-        }
-        if path.is_symlink() && path.canonicalize().is_ok_and(|it| is_git_metadata(&self.folder.relative(&it))) {
             return false;
         }
         let role = match found {
@@ -114,6 +130,7 @@ impl Walker<'_> {
                 Role::skipped("not read, because it applies only if you pass its directory")
             }
             Found::File => role_of(path),
+            Found::ForbiddenLink => self.role_of_forbidden_link(path),
             Found::Unreadable(error) if path == self.folder.root => {
                 self.error = Some(InputError::new(&self.folder.given, 0, "", describe_io_error(error)));
                 return false;
@@ -121,12 +138,6 @@ impl Walker<'_> {
             Found::Unreadable(error) => {
                 Role::unread(format!("not read: {}. If it has no manifests, exclude it", describe_io_error(error)))
             }
-        };
-        let role = match role {
-            Role::Chart if !self.folder.may_read(path) => {
-                Role::unread("not rendered, because it is outside the repository. Pass it too, or exclude it")
-            }
-            role => role,
         };
         let file = File { folder: self.index, path: path.to_owned(), role };
         match &self.closed {
@@ -141,7 +152,9 @@ impl Walker<'_> {
 
     fn enter(&mut self, directory: &Path) -> bool {
         let name = file_name(directory);
-        if CHART_PARTS.contains(&&*name) && !start_of(&parent(directory).join(CHART_FILE), 1).is_empty() {
+        if CHART_PARTS.contains(&&*name)
+            && parent(directory).join(CHART_FILE).metadata().is_ok_and(|it| it.is_file() && it.len() > 0)
+        {
             return false;
         }
         // A kustomization or a chart decides by itself which of its subdirectories it uses.

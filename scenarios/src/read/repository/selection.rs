@@ -5,8 +5,9 @@ use super::cluster_facts::version_of;
 use super::environment_file::ENVIRONMENT_FILE;
 use super::environments::Environment;
 use super::file_role::{Role, role_of, start_of};
-use super::folder::{parent, shell_word};
+use super::folder::{file_name, parent, shell_word};
 use super::render::{ValuesSource, release_of};
+use super::settings_files::line_of_outside_path;
 use super::shape::top_levels;
 use super::unit::{Origin, Unit};
 use crate::read::definitions::is_in_snapshot;
@@ -15,6 +16,7 @@ use crate::read::releases::release_key;
 use crate::tables::diagnostics::{FolderNotes, MissingChart, UnrenderedSource};
 use crate::tables::manifests::RenderedSource;
 use crate::text::problem::{INVENTORY_FIELD, InputError};
+use crate::text::source;
 use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::KubernetesVersion;
@@ -53,14 +55,18 @@ impl Selection {
         let others = others.into_iter().map(|it| &repository.units[*it]);
         let others = others.filter(|it| it.stated_in.is_none() || !units.iter().any(|own| it.is_copy_of(own)));
         let foreign_files = SortedSet::from_iter(others.flat_map(Unit::files));
-        let (mut inputs, mut seen) = (Vec::new(), SortedSet::new());
+        let (mut inputs, mut seen, mut refused) = (Vec::new(), SortedSet::new(), Vec::new());
         for (argument, path) in repository.arguments.paths.iter().enumerate() {
             if !repository.listing.folders.iter().any(|folder| folder.argument == argument) {
                 let source = repository.terraform.named.iter().find(|it| it.argument == argument);
                 inputs.push(source.cloned().unwrap_or_else(|| InputFile::named(argument, path)));
             }
-            let own = units.iter().filter(|unit| repository.folder_of(unit).argument == argument);
-            inputs.extend(own.filter_map(|unit| input_of(repository, unit, &foreign_files)));
+            for unit in units.iter().filter(|unit| repository.folder_of(unit).argument == argument) {
+                match outside_path_warning(repository, unit) {
+                    Some(warning) => refused.push(warning),
+                    None => inputs.extend(input_of(repository, unit, &foreign_files)),
+                }
+            }
         }
         // A file that the user names outranks the settings that were only found.
         let mut settings = Vec::from_iter(inputs.extract_if(.., |it| it.optional_settings.is_some()));
@@ -71,6 +77,7 @@ impl Selection {
         inputs.splice(first_toml..first_toml, settings);
         let named: SortedSet<PathBuf> = seen.into_iter().map(|(path, ..)| path).collect();
         let mut notes = repository.unread_notes(environment, &named);
+        notes.diagnostics.extend(refused);
         notes.chosen = describe_choice(repository, environment, &units);
         notes.resolved_releases = resolved_releases(&units);
         rendered.iter().for_each(|unit| add_gap(repository, unit, &mut notes));
@@ -149,7 +156,7 @@ impl Selection {
             let digest = match (&input.rendered, &input.source_root) {
                 (Some((text, _)), _) => Digest::of_bytes(text.as_bytes()),
                 (_, Some(root)) => root.digest,
-                _ => Digest::of_bytes(&input.path.is_file().then(|| std::fs::read(&input.path).ok())??),
+                _ => source::digest_of(&input.path)?,
             };
             parts.push(format!("{digest}{:?}", input.namespace));
         }
@@ -193,10 +200,31 @@ fn add_gap(repository: &Repository<'_>, unit: &Unit, notes: &mut FolderNotes) {
     }
 }
 
+fn has_toml_name(path: &Path) -> bool {
+    file_name(path).to_lowercase().trim_end_matches(".gz").ends_with(".toml")
+}
+
+/// Returns why a TOML file is not read, if it names a path outside the repository. Only an argument may do that.
+fn outside_path_warning(repository: &Repository<'_>, unit: &Unit) -> Option<Diagnostic> {
+    if !has_toml_name(&unit.file) {
+        return None;
+    }
+    let folder = repository.folder_of(unit);
+    let line = line_of_outside_path(&unit.file, folder)?;
+    let own = unit.file.canonicalize().ok()?;
+    if repository.arguments.paths.iter().any(|named| named.canonicalize().is_ok_and(|it| it == own)) {
+        return None;
+    }
+    let text =
+        format!("not read, because line {line} names a path outside the repository. Pass it with -f, or exclude it");
+    Some(Diagnostic::new(DiagnosticKind::UnreadFile, "", folder.name(&unit.file), text))
+}
+
 /// `foreign_files` are those that the units of other environments use.
 fn input_of(repository: &Repository<'_>, unit: &Unit, foreign_files: &SortedSet<&PathBuf>) -> Option<InputFile> {
     let (folder, option) = (repository.folder_of(unit), repository.arguments.namespace.map(str::to_owned));
     let mut input = InputFile::found(folder.argument, folder.shown(&unit.file));
+    input.refuses_toml = !has_toml_name(&unit.file) || !matches!(unit.origin, Origin::File(_));
     match &unit.origin {
         Origin::File(role) => {
             input.namespace = option.or(unit.namespace.clone());

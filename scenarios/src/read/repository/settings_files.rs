@@ -1,14 +1,16 @@
 //! Tells ekssim's TOML files from those of other tools. One of ours is always read, so that a mistake in it is an error.
 
-use super::file_role::{Role, start_of};
+use super::file_role::Role;
+use super::folder::{Folder, parent};
 use super::listing::Listing;
 use crate::resolve::scenario::architecture::NamedArchitecture;
-use crate::tables::fields::unknown_top_level_key_hint;
+use crate::tables::fields::{normalize_whitespace, unknown_top_level_key_hint};
 use crate::tables::format::{Key, NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
 use crate::tables::tree::{self, Entry, Item, Node};
-use crate::tables::user_input::can_user_provide_key;
+use crate::tables::user_input::{can_user_provide_key, paths_mut};
 use crate::text::problem::{InputError, did_you_mean, nearest};
 use crate::text::source;
+use ekssim_terraform::Access;
 use sim_eks::list_format::{ListStyle, short_list};
 use std::path::Path;
 
@@ -151,11 +153,35 @@ pub(crate) fn take_foreign_architecture(tables: &mut Item) -> Option<Entry> {
     Some(entry)
 }
 
-pub(super) fn role_of(path: &Path) -> Role {
-    let read = source::read(path, SIZE_MAX_MIB, "TOML").ok();
-    let Some((tables, text)) = read.and_then(|text| Some((tree::parse(&text).ok()?, text))) else {
-        return role_of_invalid(&start_of(path, 1 << 16));
-    };
+/// Returns the line of the first path in a TOML file that leaves the repository.
+pub(super) fn line_of_outside_path(file: &Path, folder: &Folder) -> Option<u32> {
+    let mut tables = tree::parse(&source::read(file, SIZE_MAX_MIB, "TOML").ok()?).ok()?;
+    for item in paths_mut(&mut tables) {
+        let Node::Text(text) = &item.node else { continue };
+        // Validation changes the white space of a text, and so the file that it names.
+        let written = Path::new(".").join(text).to_string_lossy().into_owned();
+        let validated = normalize_whitespace(&written).unwrap_or_default();
+        if [written, validated].iter().any(|it| folder.access(&parent(file).join(it)) == Access::Denied) {
+            return Some(item.line.number);
+        }
+    }
+    None
+}
+
+/// `start` is the start of the file's text, as far as it can be decoded.
+pub(super) fn role_of(path: &Path, start: &str) -> Role {
+    match source::read(path, SIZE_MAX_MIB, "TOML") {
+        Ok(text) if !text.contains('\0') => role_of_text(text),
+        Ok(_) => role_of_text(start.to_owned()),
+        Err(error) => match role_of_text(start.to_owned()) {
+            Role::Settings(_) => Role::unread(format!("not read: {}. Correct that, or exclude it", error.why)),
+            role => role,
+        },
+    }
+}
+
+fn role_of_text(text: String) -> Role {
+    let Ok(tables) = tree::parse(&text) else { return role_of_invalid(text) };
     let own = tables.entries().iter().filter(|entry| is_own(entry)).count();
     let can_be_foreign = |key: &str| SCENARIO.key(key).is_none() || key == NamedArchitecture::KEY;
     let foreign = tables.entries().iter().filter(|entry| !is_own(entry) && can_be_foreign(&entry.key)).count();
@@ -189,7 +215,7 @@ fn only_similar_key(tables: &Item) -> Option<&str> {
 }
 
 /// Invalid TOML is ours if it has the header of a list that other tools do not have.
-fn role_of_invalid(text: &str) -> Role {
+fn role_of_invalid(text: String) -> Role {
     let mut headers =
         text.lines().filter_map(|line| line.trim().strip_prefix("[[")).map(|it| it.trim_end_matches(']').trim());
     if ["service_limits", "[service-limits", "[normal_operation]"].iter().any(|it| text.contains(it)) {
@@ -197,7 +223,7 @@ fn role_of_invalid(text: &str) -> Role {
     } else if headers
         .any(|key| can_user_provide_key(key) && !["services", "routes", "jobs", "dependencies"].contains(&key))
     {
-        Role::Settings(text.to_owned())
+        Role::Settings(text)
     } else {
         Role::Other
     }

@@ -233,13 +233,8 @@ impl Reader<'_> {
     ) -> Result<(), InputError> {
         let others = arguments.others.iter().filter(|_| arguments.is_compared);
         let others = Vec::from_iter(others.filter_map(|path| Folder::new(0, path, true).ok()));
-        // Without Git, `envs/prod` may still call the modules in the working directory.
-        let working = Path::new(".")
-            .canonicalize()
-            .ok()
-            .filter(|it| folder.root.starts_with(it) && !folder.boundary.join(".git").exists());
         let read = |sources: &mut Sources| {
-            sources.module_boundary = working;
+            sources.module_boundary = folder.module_boundary();
             read(&mut Reader { sources, folder, others: &others, arguments, found });
         };
         with_sources(vec![folder.boundary.clone()], read).map_err(|error| io_error(&folder.given, &error))

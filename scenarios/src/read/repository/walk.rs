@@ -1,4 +1,5 @@
-//! The one walk through a directory tree. It follows links, but not in circles, and never opens a pipe or a device.
+//! The one walk through a directory tree. It follows links, but not in circles or out of the checkout, and never
+//! opens a pipe or a device.
 
 use super::file_role::start_of;
 use super::folder::{normalized, parent};
@@ -22,33 +23,49 @@ pub(crate) enum Found<'a> {
     File,
     Directory,
     Unreadable(&'a io::Error),
+    /// A link that may not be followed, whether or not its target exists.
+    ForbiddenLink,
 }
 
 /// Calls `visit` for everything below `root`, in the order of the names. It returns whether to enter a directory.
-pub(crate) fn walk(root: &Path, visit: &mut dyn FnMut(&Path, Found<'_>) -> bool) {
+pub(crate) fn walk(root: &Path, may_follow: &dyn Fn(&Path) -> bool, visit: &mut dyn FnMut(&Path, Found<'_>) -> bool) {
     let mut entries = WalkDir::new(root).follow_links(true).sort_by_file_name().min_depth(1).into_iter();
     let mut links: SortedMap<PathBuf, u32> = SortedMap::new();
     while let Some(entry) = entries.next() {
         let entry = match entry {
             Ok(entry) => entry,
             Err(error) => {
-                // A link that dangles or loops hides nothing.
-                if let Some((path, cause)) = error.path().zip(error.io_error())
-                    && (cause.kind() == io::ErrorKind::PermissionDenied || path.exists())
-                {
+                // A link that loops, or dangles within the checkout, hides nothing.
+                let Some((path, cause)) = error.path().zip(error.io_error()) else { continue };
+                if path.is_symlink() && !may_follow(path) {
+                    if !has_skipped_name(path) {
+                        visit(path, Found::ForbiddenLink);
+                    }
+                } else if cause.kind() == io::ErrorKind::PermissionDenied || path.exists() {
                     visit(path, Found::Unreadable(cause));
                 }
                 continue;
             }
         };
         let path = entry.path();
+        let target = entry.path_is_symlink().then(|| path.canonicalize().ok()).flatten();
+        let is_circle =
+            target.as_ref().is_some_and(|it| parent(path).canonicalize().is_ok_and(|own| own.starts_with(it)));
+        if is_circle || entry.path_is_symlink() && !may_follow(path) {
+            if !is_circle && !has_skipped_name(path) {
+                visit(path, Found::ForbiddenLink);
+            }
+            if entry.file_type().is_dir() {
+                entries.skip_current_dir();
+            }
+            continue;
+        }
         // In a submodule or a linked worktree, `.git` is a file.
         if entry.file_type().is_file() && entry.file_name() != ".git" {
             visit(path, Found::File);
         } else if entry.file_type().is_dir() {
-            let mut is_new = !is_skipped_directory(path);
-            if let Some(target) = entry.path_is_symlink().then(|| path.canonicalize().ok()).flatten() {
-                is_new &= !parent(path).canonicalize().is_ok_and(|it| it.starts_with(&target));
+            let mut is_new = !has_skipped_name(path) && !is_written_by_patch(path);
+            if let Some(target) = target {
                 let count = links.entry(target).or_default();
                 *count += 1;
                 is_new &= *count <= LINKS_TO_A_DIRECTORY_MAX;
@@ -60,11 +77,15 @@ pub(crate) fn walk(root: &Path, visit: &mut dyn FnMut(&Path, Found<'_>) -> bool)
     }
 }
 
-/// Whether a directory belongs to a tool, or was written by `--patch`.
-fn is_skipped_directory(path: &Path) -> bool {
+fn has_skipped_name(path: &Path) -> bool {
     SKIPPED_DIRECTORIES.iter().any(|name| path.ends_with(name))
-        || start_of(&path.join("kustomization.yaml"), 64).starts_with("# Written by ekssim ")
-        || start_of(&path.join("README.md"), 64).starts_with("<!-- Written by ekssim ")
+}
+
+/// `--patch` writes no links, so none is opened.
+fn is_written_by_patch(directory: &Path) -> bool {
+    let starts_with = |file: PathBuf, mark: &str| !file.is_symlink() && start_of(&file, 64).starts_with(mark);
+    starts_with(directory.join("kustomization.yaml"), "# Written by ekssim ")
+        || starts_with(directory.join("README.md"), "<!-- Written by ekssim ")
 }
 
 /// The patterns of `--exclude` and of the ignore files. The last one that matches decides.

@@ -8,6 +8,7 @@ mod resource_blocks;
 use super::prior_state::{self, DigestsByAddress, PriorState, ResourceChanges};
 use super::resources::{Resource, ResourceMode, RootModule};
 use crate::text::problem::InputError;
+use crate::text::source::limits::LimitedJsonValues;
 use resource_blocks::{Instances, ResourceBlock, ResourceBlockDeserializer};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
@@ -78,7 +79,8 @@ impl PlanOrState {
 
 /// Reads all plans and states of a stream.
 pub(crate) fn read(path: &Path, reader: impl Read, selector: Option<&str>) -> Result<Vec<PlanOrState>, InputError> {
-    let mut json = serde_json::Deserializer::from_reader(BufReader::with_capacity(1 << 16, reader));
+    let mut json =
+        serde_json::Deserializer::from_reader(BufReader::with_capacity(1 << 16, LimitedJsonValues::new(reader)));
     let (mut documents, mut values) = (Vec::new(), 0);
     while json.end().is_err() {
         let mut partial = PartialDocument { value_count: values, ..PartialDocument::default() };

@@ -189,7 +189,7 @@ fn read_scalar(kind: &ValueType, node: &Node) -> Result<Value, String> {
 }
 
 /// Trims a string and collapses its whitespace. Returns `None` if it is empty.
-fn normalize_whitespace(text: &str) -> Option<String> {
+pub(crate) fn normalize_whitespace(text: &str) -> Option<String> {
     let words: Vec<&str> =
         text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty()).collect();
     (!words.is_empty()).then(|| words.join(" "))

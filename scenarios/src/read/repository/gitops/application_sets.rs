@@ -3,7 +3,7 @@
 
 use super::Context;
 use crate::read::repository::folder::{file_name, parent};
-use crate::read::repository::walk::{Found, walk};
+use crate::read::repository::walk::Found;
 use crate::tables::manifests::value::Value;
 use crate::text::source;
 use crate::text::yaml::parse_documents;
@@ -97,7 +97,7 @@ fn matching_paths(patterns: &Value, is_of_files: bool, context: &Context<'_>) ->
         let Some(directory) = context.find(&PathBuf::from_iter(&start).to_string_lossy()) else { continue };
         let root = directory.ancestors().nth(start.len())?;
         let list = if item.get("exclude").text() == "true" { &mut excluded } else { &mut found };
-        walk(&directory, &mut |path, kind| {
+        context.folder.walk(&directory, &mut |path, kind| {
             let is_inside = context.folder.may_read(path);
             if is_inside
                 && matches!(kind, Found::File) == is_of_files

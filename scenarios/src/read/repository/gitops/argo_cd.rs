@@ -8,7 +8,6 @@ use super::{
 use crate::read::repository::folder::{CHART_FILE, kustomization_file, parent};
 use crate::read::repository::remote_charts::RemoteChart;
 use crate::read::repository::render::{Chart, Kustomization, Source, ValuesSource};
-use crate::read::repository::walk::walk;
 use crate::tables::manifests::ValuesPlace;
 use crate::tables::manifests::value::{Value, map};
 use crate::text::yaml::parse_documents;
@@ -240,7 +239,7 @@ fn plain_files(settings: &Value, directory: &Path, context: &Context<'_>) -> Opt
     files.retain(|(_, path)| settings.get("recurse").text() == "true" || parent(path) == directory);
     files.retain(|(_, path)| matches("include", path) != Some(false) && matches("exclude", path) != Some(true));
     let mut has_jsonnet = false;
-    walk(directory, &mut |path, _| {
+    context.folder.walk(directory, &mut |path, _| {
         has_jsonnet |= path.extension().is_some_and(|it| it == "jsonnet");
         !has_jsonnet
     });

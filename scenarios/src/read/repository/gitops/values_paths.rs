@@ -5,7 +5,7 @@
 use super::{Context, Repositories};
 use crate::read::repository::folder::normalized;
 use crate::read::repository::render::{Chart, ValuesSource};
-use crate::read::repository::walk::{Found, walk};
+use crate::read::repository::walk::Found;
 use crate::tables::manifests::value::Value;
 use glob::{MatchOptions, Pattern};
 use std::path::{Path, PathBuf};
@@ -114,9 +114,9 @@ fn matching_files(directory: &Path, pattern: &str, context: &Context<'_>) -> Opt
     let (pattern, mut found) = (Pattern::new(pattern).ok()?, Vec::new());
     let options = MatchOptions { require_literal_separator: true, ..MatchOptions::new() };
     if context.folder.may_read(directory) {
-        walk(directory, &mut |path, kind| {
+        context.folder.walk(directory, &mut |path, kind| {
             let is_match = path.strip_prefix(directory).is_ok_and(|it| pattern.matches_path_with(it, options));
-            found.extend((is_match && matches!(kind, Found::File)).then(|| path.to_owned()));
+            found.extend((is_match && matches!(kind, Found::File | Found::ForbiddenLink)).then(|| path.to_owned()));
             context.folder.may_read(path)
         });
     }

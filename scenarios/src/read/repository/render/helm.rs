@@ -5,7 +5,7 @@ use super::tool::Invocation;
 use crate::read::repository::folder::{CHART_FILE, Folder, file_name};
 use crate::read::repository::listing::CHART_PARTS;
 use crate::read::repository::remote_charts::{Location, RemoteChart};
-use crate::read::repository::walk::{Found, walk};
+use crate::read::repository::walk::Found;
 use crate::tables::manifests::ValuesPlace;
 use crate::tables::manifests::value::Value;
 use std::path::{Path, PathBuf};
@@ -157,18 +157,21 @@ fn stage_chart(stage: &mut Stage<'_>, directory: &Path, target: &Path, layers: &
         return;
     }
     let mut subcharts = Vec::new();
-    walk(directory, &mut |path, found| {
+    let folder = stage.folder;
+    folder.walk(directory, &mut |path, found| {
         let relative = path.strip_prefix(directory).unwrap_or(path);
         let is_part =
             CHART_PARTS.iter().chain(&["values.yaml", "requirements.yaml"]).any(|it| relative.starts_with(it));
         match found {
             Found::Directory if relative.parent() == Some(Path::new("charts")) => subcharts.push(file_name(path)),
             Found::Directory => return stage.resolve(path, directory).is_some(),
-            Found::File if path.ends_with(SCHEMA_FILE) => {}
-            Found::File if relative.starts_with("templates") && stage.record_if_excluded(path) => {}
+            Found::File | Found::ForbiddenLink if path.ends_with(SCHEMA_FILE) => {}
+            Found::File | Found::ForbiddenLink
+                if relative.starts_with("templates") && stage.record_if_excluded(path) => {}
             Found::File if !is_part && path.metadata().is_ok_and(|it| it.len() > FILE_BYTES_MAX) => {}
             Found::Unreadable(_) if !is_part => {}
-            Found::File | Found::Unreadable(_) => {
+            Found::ForbiddenLink if !is_part && !path.exists() => {}
+            Found::File | Found::Unreadable(_) | Found::ForbiddenLink => {
                 let bytes = if is_part { stage.use_file(path, directory) } else { stage.read(path, directory) };
                 stage.files.extend(bytes.map(|bytes| (target.join(relative), bytes)));
             }

@@ -9,6 +9,7 @@
 use super::audit_log::{AuditLog, Event};
 use crate::text::problem::InputError;
 use crate::text::source::describe_io_error;
+use crate::text::source::limits::{DOCUMENT_BYTES_MAX, LimitedJsonValues, too_large_message};
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use std::fmt;
@@ -90,16 +91,21 @@ fn read_lines(mut reader: impl BufRead, log: &mut AuditLog) -> io::Result<()> {
 
 fn read_csv(reader: impl Read, header: &str, log: &mut AuditLog) -> io::Result<()> {
     let delimiter = header.chars().find(|letter| CSV_DELIMITERS.contains(letter)).unwrap_or(',');
+    let reader = reader.take(DOCUMENT_BYTES_MAX as u64);
     let mut table = csv::ReaderBuilder::new().delimiter(delimiter as u8).flexible(true).from_reader(reader);
     let mut row = csv::ByteRecord::new();
     while table.read_byte_record(&mut row)? {
+        if table.get_ref().limit() == 0 {
+            return Err(io::Error::other(format!("row {}: {}", table.position().record(), too_large_message("row"))));
+        }
+        table.get_mut().set_limit(DOCUMENT_BYTES_MAX as u64);
         row.iter().for_each(|cell| read_text(cell, log));
     }
     Ok(())
 }
 
 fn read_documents(reader: impl Read, log: &mut AuditLog) -> Result<(), (usize, String)> {
-    let mut json = serde_json::Deserializer::from_reader(reader);
+    let mut json = serde_json::Deserializer::from_reader(BufReader::new(LimitedJsonValues::new(reader)));
     while json.end().is_err() {
         match Events(log).deserialize(&mut json) {
             Ok(()) => {}
