@@ -13,6 +13,7 @@ use crate::known::hints::scenario_hint;
 use crate::known::library::find_built_in;
 use crate::read::eksctl::{self, ClusterFile};
 use crate::read::fis;
+use crate::read::repository::settings_files::TomlKind;
 use crate::resolve::scenario::eksctl_tables::Translation;
 use crate::resolve::scenario::explicit_input::ExplicitInput;
 use crate::resolve::scenario::{
@@ -237,9 +238,15 @@ fn find_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<ScenarioSo
             "the file is empty; expected a TOML scenario (`ekssim scenarios zone-outage` prints an example)",
         ));
     }
+    // Without a duration, validation says what is missing. With one, the run would have no incident.
+    let sets_duration = |set: &String| set.split_once('=').is_some_and(|(key, _)| key.trim() == "duration");
+    if request.sets.iter().any(sets_duration) && TomlKind::of_file(path) == Some(TomlKind::Design) {
+        let problem = "expected a scenario, found a design; pass it as an input file, or write the duration into it";
+        return Err(error_at(0, problem));
+    }
     let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let folder = path.parent().unwrap_or(Path::new("")).to_owned();
-    Ok(ScenarioSource { name, file: path.to_owned(), folder, text, converted: None })
+    Ok(ScenarioSource { name, file: path.to_owned(), folder, text, is_from_file: true, converted: None })
 }
 
 /// Returns a warning if the cluster's Kubernetes version is in EKS extended support or is unsupported. The `load`

@@ -9,6 +9,7 @@ pub(crate) mod imported;
 pub(crate) mod kind_hints;
 pub(crate) mod manifests;
 pub(crate) mod object_references;
+pub(crate) mod own_scenario;
 pub(crate) mod resource_ids;
 pub(crate) mod set_overrides;
 pub(crate) mod table_builder;

@@ -52,6 +52,17 @@ fn met_targets_of_normal_operation_neither_lead_the_answer_nor_add_runs() {
 }
 
 #[test]
+fn design_stays_a_design_with_a_duration_on_the_command_line() {
+    let dir = with_design("--rate 5");
+    assert_error(&dir, "run design.toml --set duration=15m", "expected a scenario, found a design");
+    for command in ["show", "check", "paths"] {
+        let [plain, named] =
+            ["", "-f"].map(|flag| dir.run(&format!("{command} {flag} design.toml --set duration=15m")));
+        assert_eq!(plain, named, "{command}");
+    }
+}
+
+#[test]
 fn init_never_overwrites_and_names_an_invalid_option() {
     let dir = TestDir::new();
     for option in

@@ -28,6 +28,7 @@ pub(crate) fn read(request: &Request<'_>, extras: Extras<'_>) -> Result<Scenario
         file: path.to_owned(),
         folder: path.parent().unwrap_or(Path::new("")).to_owned(),
         text: String::new(),
+        is_from_file: false,
         converted: Some((tables, notes)),
     };
     let is_deferred = |set: &String| {

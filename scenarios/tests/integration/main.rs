@@ -39,6 +39,7 @@ mod metrics_files;
 mod node_autoscalers;
 mod node_import;
 mod own_cluster;
+mod own_scenario;
 mod patch;
 mod pod_templates;
 mod pod_trace;

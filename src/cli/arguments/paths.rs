@@ -61,20 +61,22 @@ fn is_eksctl_yaml(path: &Path, has_env: bool) -> bool {
     match (InputFiles { filenames: vec![path.to_owned()], ..InputFiles::default() }).import(env_lookup(has_env)) {
         Ok(imported) => imported.is_some_and(|it| it.eksctl_path().is_some()),
         // An alternative is read for its ClusterConfig alone, so an error in another document does not matter.
-        Err(_) => std::fs::read_to_string(path).is_ok_and(|text| text.contains("eksctl.io/v1alpha5")),
+        Err(_) => {
+            scenarios::source::read(path, 4, "an eksctl file").is_ok_and(|text| text.contains("eksctl.io/v1alpha5"))
+        }
     }
 }
 
 impl Compare {
     /// Removes the arguments that describe the user's cluster. Scenarios, eksctl files and results are alternatives.
-    fn take_paths(&mut self, has_duration: bool) -> Result<Vec<PathBuf>, Failure> {
+    fn take_paths(&mut self) -> Result<Vec<PathBuf>, Failure> {
         let is_input = |path: &Path| {
             let mut names = ["record.json", "result.json"].iter();
             path.to_str().is_some_and(is_input_path)
                 && !names.any(|name| path.ends_with(name) || path.join(name).exists())
         };
         let has_tries = !self.alternative_settings.is_empty();
-        if has_tries && is_input(&self.first) || is_design(&self.first) && !has_duration {
+        if has_tries && is_input(&self.first) || is_design(&self.first) {
             self.others.insert(0, std::mem::replace(&mut self.first, DEFAULT_SCENARIO.into()));
         }
         let first = self.first.to_string_lossy();
@@ -87,11 +89,8 @@ impl Compare {
             && self.common.inputs.input_files.filenames.is_empty()
             && self.others.len() == 1
             && find_built_in(&first).is_some_and(|it| it.name != "steady-state");
-        // The one design beside a built-in scenario is the cluster that `--try` changes, whatever the duration.
-        let designs = self.others.iter().chain(&self.common.inputs.input_files.filenames).filter(|it| is_design(it));
-        let has_one_design = has_tries && find_built_in(&first).is_some() && designs.count() == 1;
         let paths = Vec::from_iter(self.others.extract_if(.., |path| match TomlKind::of_file(path) {
-            Some(TomlKind::Design | TomlKind::Settings) => !has_duration || lacks_input || has_one_design,
+            Some(TomlKind::Design | TomlKind::Settings) => true,
             Some(TomlKind::IdleScenario) => lacks_input,
             Some(TomlKind::Scenario) => false,
             None => is_input(path) && !is_eksctl_yaml(path, self.common.inputs.env),
@@ -116,10 +115,7 @@ impl Command {
     /// If a directory of `-f` would be read recursively with them.
     pub fn resolve_paths(&mut self) -> Result<(), Failure> {
         self.copy_options_for_reading();
-        // A file that gets a duration from the command line is a scenario.
-        let has_duration = self.inputs_mut().is_some_and(|it| it.sets.iter().any(|set| sets_duration(set)))
-            || matches!(self, Command::Sweep(sweep) if sweep.paths.iter().any(|axis| sets_duration(axis)));
-        let is_input = |word: &str| is_input_path(word) || is_design(word) && !has_duration;
+        let is_input = |word: &str| is_input_path(word) || is_design(word);
         let (paths, inputs) = match self {
             Command::Run(Run { scenario, .. })
                 if is_input(scenario) && (Path::new(scenario).is_dir() || is_design(&*scenario)) =>
@@ -144,7 +140,7 @@ impl Command {
                     words.extract_if(.., |word| !word.contains('=') && (is_input(word) || Path::new(word).is_file()));
                 (paths.map(PathBuf::from).collect(), &mut common.inputs)
             }
-            Command::Compare(compare) => (compare.take_paths(has_duration)?, &mut compare.common.inputs),
+            Command::Compare(compare) => (compare.take_paths()?, &mut compare.common.inputs),
             Command::Audit(Audit { paths, common, .. })
             | Command::Availability(Availability { paths, common, .. })
             | Command::Headroom(Headroom { paths, common, .. })
@@ -190,10 +186,6 @@ impl Command {
             study => study.common_args_mut().map(|common| &mut common.inputs),
         }
     }
-}
-
-fn sets_duration(setting: &str) -> bool {
-    setting.split_once('=').is_some_and(|(key, _)| key.trim() == "duration")
 }
 
 impl InputFiles {

@@ -2,8 +2,8 @@
 //! lacks this information, because an explicit value can equal the default.
 
 use super::{Overrides, ScenarioSource, traffic};
+use crate::tables::set_overrides;
 use crate::tables::tree::{Item, Line};
-use crate::tables::{set_overrides, user_input};
 use crate::text::problem::InputErrors;
 use sim_kernel::SortedMap;
 
@@ -34,7 +34,7 @@ impl ExplicitInput {
             &overrides.scenario_keys,
             &mut Vec::new(),
         );
-        let mut tree = imported.map_or_else(|| base.clone(), |imported| user_input::merge_into(&base, imported));
+        let mut tree = imported.map_or_else(|| base.clone(), |imported| source.merge(&base, imported));
         overrides.split_eksctl_keys(&tree);
         set_overrides::apply(&mut tree, &overrides.scenario_keys, Line::default());
 

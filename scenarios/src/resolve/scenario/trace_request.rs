@@ -28,7 +28,7 @@ pub(super) fn pod_trace_path_and_window(
     errors: &mut Errors,
 ) -> Option<(PathBuf, Window)> {
     let workload = file.table("workload");
-    let from_scenario = || Some(source.folder.join(workload?.text("pods")?));
+    let from_scenario = || Some(source.path_at(workload?.line_of("pods"), workload?.text("pods")?));
     let duration = |key: &str| workload.and_then(|workload| workload.duration(key)).copied();
     let from = overrides.from.or_else(|| duration("pods_from")).unwrap_or(SimDuration::ZERO);
     let length = overrides.length.or_else(|| duration("pods_for"));

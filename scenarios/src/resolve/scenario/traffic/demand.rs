@@ -9,12 +9,12 @@ use super::values::{
     read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
 };
 use crate::resolve::peak::hold_percentile;
+use crate::resolve::scenario::ScenarioSource;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{DailyLoad, Diagnostic, DiagnosticKind, Levels, SettingGroup};
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::{SimDuration, SimTime};
-use std::path::Path;
 
 /// The start time of a spike or ramp and, for a spike, its end time.
 type SurgeInterval = Option<(SimTime, Option<SimTime>)>;
@@ -32,7 +32,7 @@ const RATE_CURVE_KEYS: [&str; 6] = ["shape", "peak", "at", "over", "duration", "
 /// Reads a source's demand. If the run holds one level of its curve, the others go to the model's daily load.
 pub(super) fn read(
     fields: &Fields,
-    folder: &Path,
+    source: &ScenarioSource,
     (start, end): (LoadStart, RunEnd),
     model: &mut Model,
     errors: &mut Errors,
@@ -48,7 +48,8 @@ pub(super) fn read(
             "cannot be set together with file, which defines the rates",
             errors,
         );
-        let (path, is_held) = (folder.join(fields.text("file")?), |length| start.of_curve(fields, length).is_some());
+        let path = source.path_at(fields.line_of("file"), fields.text("file")?);
+        let is_held = |length| start.of_curve(fields, length).is_some();
         let rates = rates_file::read(&path, end.duration, &is_held, &mut model.diagnostics, errors)?;
         RateCurve { rates, ..RateCurve::default() }
     } else {
