@@ -17,7 +17,7 @@ inputs:
     description: Further arguments, one per line, such as --env=production or --max-cost-increase=10%
   fail-on-open:
     description: Whether an OPEN or UNKNOWN verdict fails the step, true or false
-    default: "false"
+    default: "true"
   out:
     description: The directory for the results
     default: ekssim-report

@@ -13,7 +13,7 @@ def main(path: str, names: list[str]) -> None:
     out = Path("ekssim-out/architectures")
     command = ["ekssim", "compare", "zone-outage", path, "--quiet", "--out", str(out)]
     done = subprocess.run(command + [f"--try={name}" for name in names], stdout=subprocess.DEVNULL, check=False)
-    # Some studies exit with 99 if an objective is missed. They still write their result.
+    # Some studies exit with 99 unless the verdict is MET. They still write their result.
     if done.returncode not in (0, 99):
         sys.exit(done.returncode)
     result = json.loads((out / "result.json").read_text())

@@ -31,8 +31,8 @@ add_lines "$INPUT_FILES" -f
 arguments+=(-R)
 add_lines "$INPUT_ARGUMENTS"
 case $INPUT_FAIL_ON_OPEN in
-true) arguments+=(--fail-on-open) ;;
-false) ;;
+true) ;;
+false) arguments+=(--allow-open) ;;
 *) fail 2 "The input 'fail-on-open' must be true or false." ;;
 esac
 [ -n "$INPUT_OUT" ] || fail 2 "The input 'out' must name a directory."
@@ -69,6 +69,6 @@ message="The verdict is $(tr '[:lower:]' '[:upper:]' <<<"$verdict"). The job sum
 if [ "$code" -eq "$MISSED" ]; then
     echo "::error title=ekssim::$message"
 elif [ "$verdict" != met ]; then
-    echo "::warning title=ekssim::$message To fail on it, set fail-on-open."
+    echo "::warning title=ekssim::$message"
 fi
 exit "$code"

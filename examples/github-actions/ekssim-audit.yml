@@ -33,7 +33,7 @@ jobs:
             manifests/
           arguments: --omit-accepted
 
-      # A MISSED verdict fails the step above, and its results matter most.
+      # A MISSED or OPEN verdict fails the step above, and its results matter most.
       - if: ${{ !cancelled() && steps.ekssim.outputs.verdict != '' && vars.EKSSIM_CODE_SCANNING == 'true' }}
         uses: github/codeql-action/upload-sarif@v4
         with:

@@ -7,8 +7,8 @@
     </properties>
     {% for case in cases %}
     <testcase classname="{{ case.class }}" name="{{ case.name }}" time="0">
-      {% if case.verdict == "missed" %}
-      <failure type="missed" message="{{ case.message }}">{{ case.why }}</failure>
+      {% if case.verdict in failing %}
+      <failure type="{{ case.verdict }}" message="{{ case.message }}">{{ case.why }}</failure>
       {% elif case.verdict == "met" %}
       <system-out>{{ case.message }}</system-out>
       {% else %}

@@ -64,7 +64,9 @@ pub struct Comparison {
     edits_selector_of_unread_pods: bool,
     /// The broken references and removals that the user accepts, as sentences.
     accepted: Vec<String>,
-    /// The names passed to `accept` that match no broken reference or removal.
+    /// The other unsimulated changes that the user accepts, as sentences.
+    accepted_edits: Vec<String>,
+    /// The names passed to `accept` that match no broken reference or unsimulated change.
     other_accepted_names: Vec<String>,
 }
 
@@ -95,6 +97,8 @@ pub struct UnsimulatedChange {
     pub is_removal: bool,
     /// Whether the subject is deleted, and nothing in the input uses it.
     pub is_unused: bool,
+    /// Whether the user can accept it by its subject. Nobody has seen the effect of a file that was not read or rendered.
+    pub is_acceptable: bool,
 }
 
 impl Comparison {
@@ -273,7 +277,7 @@ impl Comparison {
         &self.undone_edits
     }
 
-    /// Accepts the broken references and removals with these subjects. They are then listed only by
+    /// Accepts the broken references and unsimulated changes with these subjects. They are then listed only by
     /// [`Comparison::accepted`].
     pub fn accept(&mut self, subjects: &[String]) {
         // An address can leave out its root module.
@@ -282,14 +286,16 @@ impl Comparison {
         };
         let is_known = |name: &String| {
             self.broken_references.iter().any(|it| names(name, &it.subject))
-                || self.unsimulated.iter().any(|it| it.is_removal && names(name, &it.subject))
+                || self.unsimulated.iter().any(|it| it.is_acceptable && names(name, &it.subject))
         };
         self.other_accepted_names = subjects.iter().filter(|name| !is_known(name)).cloned().collect();
         let is_accepted = |subject: &String| subjects.iter().any(|name| names(name, subject));
         let broken = self.broken_references.extract_if(.., |it| is_accepted(&it.subject));
         self.accepted.extend(broken.map(|it| format!("{} {}", it.subject, it.problem)));
-        let removals = self.unsimulated.extract_if(.., |it| it.is_removal && is_accepted(&it.subject));
-        self.accepted.extend(removals.map(|it| format!("{} {}", it.subject, it.reason)));
+        for change in self.unsimulated.extract_if(.., |it| it.is_acceptable && is_accepted(&it.subject)) {
+            let list = if change.is_removal { &mut self.accepted } else { &mut self.accepted_edits };
+            list.push(format!("{} {}", change.subject, change.reason));
+        }
     }
 
     /// Returns whether the change breaks a reference to an object such as `shop/web`, even if the user accepts that.
@@ -298,12 +304,12 @@ impl Comparison {
         subjects.any(|subject| subject.split(' ').nth(1) == Some(object) || subject.replace(' ', "/") == object)
     }
 
-    /// Describes the broken references and removals that the user accepts.
-    pub fn accepted(&self) -> &[String] {
-        &self.accepted
+    /// Describes the broken references and unsimulated changes that the user accepts.
+    pub fn accepted(&self) -> impl Iterator<Item = &String> {
+        self.accepted.iter().chain(&self.accepted_edits)
     }
 
-    /// Returns the names passed to `accept` that match no broken reference or removal, such as the names of
+    /// Returns the names passed to `accept` that match no broken reference or unsimulated change, such as the names of
     /// regressions. [`Comparison::accepted`] does not describe these names.
     pub fn other_accepted_names(&self) -> &[String] {
         &self.other_accepted_names

@@ -10,8 +10,8 @@ use std::process::ExitCode;
 pub enum Completion {
     /// The command succeeded and no objective was missed: exit code 0.
     Success,
-    /// The run is complete, but an objective was missed: exit code 99. The load testing tool k6 uses the same code for
-    /// a failed threshold.
+    /// The run is complete, but an objective was missed or a gate could not judge: exit code 99. The load testing tool k6
+    /// uses the same code for a failed threshold.
     ObjectiveMissed,
 }
 

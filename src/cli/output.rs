@@ -60,8 +60,7 @@ pub fn read_run_log(out: &Path) -> Option<String> {
     fs::read_to_string(out.join(RUN_LOG_FILE)).ok()
 }
 
-/// Prints a report and the paths of its files. Returns [`Completion::ObjectiveMissed`] if the report has a missed
-/// objective.
+/// Prints a report and the paths of its files.
 ///
 /// # Errors
 /// If stdout cannot be written.
@@ -69,28 +68,26 @@ pub fn print_report(
     report: &Report,
     output_options: OutputOptions,
     files: Option<(&PathBuf, &Vec<PathBuf>)>,
-) -> Result<Completion, Failure> {
+) -> Result<(), Failure> {
     let mut text = match output_options.format {
         _ if output_options.is_brief() => {
             format_brief(&report.view(), files.map(|(out, _)| out.as_path()), output_options)
         }
         Format::Json => report.to_json(),
         Format::Text => report.to_text(summary_style()),
-        other => format_result(&report.answer(), other)?,
+        _ => format_result(&report.answer(), output_options)?,
     };
     if let (Format::Text, false, Some((out, files))) = (output_options.format, output_options.is_brief(), files) {
         text.push_str(&reports::where_the_files_are(out, files));
     }
-    terminal::print(&text)?;
-    Ok(completion_for(report.outcome(), output_options))
+    terminal::print(&text)
 }
 
-fn completion_for(verdict: Option<VerdictStatus>, output_options: OutputOptions) -> Completion {
+/// Returns how a command with this verdict ends.
+pub fn completion_for(verdict: Option<VerdictStatus>, fails_on_open: bool) -> Completion {
     match verdict {
         Some(VerdictStatus::Missed) => Completion::ObjectiveMissed,
-        Some(VerdictStatus::Open | VerdictStatus::Unknown) if output_options.fail_on_open => {
-            Completion::ObjectiveMissed
-        }
+        Some(VerdictStatus::Open | VerdictStatus::Unknown) if fails_on_open => Completion::ObjectiveMissed,
         _ => Completion::Success,
     }
 }
@@ -107,7 +104,8 @@ pub fn print_and_write(
     quiet: bool,
     signals: &Signals,
 ) -> Result<Completion, Failure> {
-    print_and_write_stored(study_result, &study_result.to_json(), output_options, out, quiet, signals)
+    print_and_write_stored(study_result, &study_result.to_json(), output_options, out, quiet, signals)?;
+    Ok(completion_for(verdict_for_exit_code(study_result), output_options.fails_on_open(study_result.is_of_gate())))
 }
 
 /// Like [`print_and_write`], but for a result that was read from disk. `json` is the text of its `result.json`, which
@@ -122,10 +120,10 @@ pub fn print_and_write_stored(
     out: Option<&Path>,
     quiet: bool,
     signals: &Signals,
-) -> Result<Completion, Failure> {
+) -> Result<(), Failure> {
     terminal::print(&match output_options.is_brief() {
         true => format_brief(&view_in_directory(study_result, out), out.filter(|_| !quiet), output_options),
-        false => format_result(study_result, output_options.format)?,
+        false => format_result(study_result, output_options)?,
     })?;
     if let Some(out) = out {
         signals.disable_forced_exit();
@@ -136,12 +134,12 @@ pub fn print_and_write_stored(
             terminal::print_stderr(reports::where_the_files_are(out, &files).trim_end());
         }
     }
-    Ok(completion_for(verdict_for_exit_code(study_result), output_options))
+    Ok(())
 }
 
 /// The miss of a what-if study is a finding, and no failure. Input that is broken or unjudged fails it as OPEN does.
-fn verdict_for_exit_code(result: &StudyResult) -> Option<VerdictStatus> {
-    if !["compare", "sweep", "advise", "benchmark", "availability"].contains(&result.study.as_str()) {
+pub fn verdict_for_exit_code(result: &StudyResult) -> Option<VerdictStatus> {
+    if result.is_of_gate() {
         return result.verdict;
     }
     let defects = result.named.get("scope").and_then(|scope| scope["defects"].as_array());
@@ -198,15 +196,15 @@ fn summary_style() -> Style {
     Style { colour: terminal::stdout_has_color(), width: terminal::width() }
 }
 
-fn format_result(study_result: &StudyResult, format: Format) -> Result<String, Failure> {
-    Ok(match format {
+fn format_result(study_result: &StudyResult, output_options: OutputOptions) -> Result<String, Failure> {
+    Ok(match output_options.format {
         Format::Text => {
             study_result.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width_capped_at(180) })
         }
         Format::Markdown => study_result.to_markdown(),
         Format::Csv => study_result.to_csv(),
         Format::Json => study_result.to_json(),
-        Format::Junit => study_result.to_junit(),
+        Format::Junit => study_result.to_junit_with(output_options.fails_on_open(study_result.is_of_gate())),
         Format::Sarif => study_result.to_sarif().ok_or_else(OutputOptions::sarif_error)?,
     })
 }

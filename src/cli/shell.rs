@@ -16,8 +16,19 @@ pub fn current_command() -> String {
 /// The options that take a value and only control execution or output, so they do not affect the result.
 const EXECUTION_OPTIONS: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
 /// The flags without a value that do not affect the result.
-const OUTPUT_FLAGS: [&str; 10] =
-    ["--stats", "--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief", "--fail-on-open", "--no-page"];
+const OUTPUT_FLAGS: [&str; 11] = [
+    "--stats",
+    "--quiet",
+    "-q",
+    "--verbose",
+    "-v",
+    "-qv",
+    "-vq",
+    "--brief",
+    "--allow-open",
+    "--fail-on-open",
+    "--no-page",
+];
 
 /// Returns the command-line arguments that determine a study's result.
 pub fn result_affecting_arguments() -> Vec<String> {

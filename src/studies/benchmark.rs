@@ -57,6 +57,8 @@ use year::{PlannedYear, YearlyLoss};
 pub struct Benchmark<'s> {
     suite: Suite,
     architecture_names: Vec<String>,
+    /// The index of the architecture that the user has today.
+    today: usize,
     /// The cases, ordered by scenario and then by architecture.
     cases: Vec<Case<'s>>,
     /// The year of each architecture. Suite 3 has none.
@@ -124,7 +126,13 @@ impl<'s> Benchmark<'s> {
             }
         }
         let architecture_names = architectures.iter().map(|(name, _)| name.clone()).collect();
-        Ok(Benchmark { suite, architecture_names, cases, years })
+        Ok(Benchmark { suite, architecture_names, today: 0, cases, years })
+    }
+
+    /// Says which architecture the user has today, if that is not the first.
+    #[must_use]
+    pub fn with_today(self, name: &str) -> Self {
+        Benchmark { today: self.architecture_names.iter().position(|it| it == name).unwrap_or(0), ..self }
     }
 
     fn has_traffic(&self) -> bool {
@@ -248,7 +256,9 @@ impl<'s> Benchmark<'s> {
             let Ok(model) = &case.model else { continue };
             let mut evidence = Evidence::of_input(Spec::of(model));
             if !self.years.is_empty() && case.source.extras.imported.is_some_and(|it| it.has_workloads()) {
-                evidence.gaps.extend(Completeness::of(&case.source, model).gap());
+                let (completeness, today) = (Completeness::of(&case.source, model), &self.cases[self.today].model);
+                evidence.gaps.extend(completeness.gap());
+                evidence.defects.extend(today.iter().filter_map(|it| completeness.doubt_of_unread_pods(it, model)));
             }
             judged.push(judge(evidence));
         }

@@ -1,7 +1,7 @@
 //! The axes of a sweep: a `--set` path and its values, written as `PATH=A..B[:STEP]` or `PATH=a,b,c`.
 
 use crate::SimulationError;
-use crate::studies::{Combination, Source, Sweep};
+use crate::studies::{Combination, Completeness, Source, Sweep};
 use sim_eks::plan::WorkloadCall;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
@@ -202,9 +202,13 @@ pub fn sweep(
     let sets =
         super::with_equal_durations(source, scenario, &Vec::from_iter(all.iter().map(|it| format_overrides(it))))?;
     let (source, mut cases) = (Source { sets: &sets, ..source }, Vec::new());
+    // The input may be valid only with a value of an axis.
+    let today = source.model_variation(scenario, &[]).ok().map(|model| (Completeness::of(&source, &model), model));
     for settings in all {
         let sets = format_overrides(&settings);
-        let model = source.model_variation(scenario, &sets)?;
+        let mut model = source.model_variation(scenario, &sets)?;
+        let doubt = today.as_ref().and_then(|(completeness, today)| completeness.doubt_of_unread_pods(today, &model));
+        model.objects.defects.extend(doubt);
         cases.push(Combination { name: sets.join(" "), settings, model: Arc::new(model) });
     }
     check_same_objective_metrics(cases.iter())?;

@@ -73,8 +73,12 @@ impl BenchmarkAlternatives {
         for (alternative, sets) in self.alternatives.possible.iter().zip(&self.sets) {
             clusters.push((alternative.name.clone(), Source { sets, ..clusters[0].1 }));
         }
+        let today = clusters.first().map(|(name, _)| name.clone()).unwrap_or_default();
         clusters.compact_sort_by_key(|(name, _)| order.iter().position(|it| it == name).unwrap_or(order.len()));
-        Ok(Study(Benchmark::with_rates(self.suite.clone(), &clusters, &self.rates)?, &self.alternatives))
+        Ok(Study(
+            Benchmark::with_rates(self.suite.clone(), &clusters, &self.rates)?.with_today(&today),
+            &self.alternatives,
+        ))
     }
 }
 

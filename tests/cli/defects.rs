@@ -6,6 +6,7 @@ mod contradictions;
 mod degenerate;
 mod diagnostics;
 mod eks_as_shipped;
+mod gaps;
 mod harms;
 mod margins_and_causes;
 mod platform;

@@ -68,7 +68,7 @@ fn unrendered_release_of_each_tool_is_open() {
 
 #[test]
 #[ignore = "slow"]
-fn open_audit_fails_only_with_the_flag_in_every_way_of_reading_it() {
+fn open_audit_fails_other_commands_only_with_the_flag() {
     let dir = dir_with(&[deployment("web", 3), release("helm.toolkit.fluxcd.io/v2", "HelmRelease")]);
     let (code, result) = result_of(&dir, &format!("{AUDIT} --fail-on-open"));
     assert_open(&result, "unrendered", "OPEN: 1 release");
@@ -77,7 +77,7 @@ fn open_audit_fails_only_with_the_flag_in_every_way_of_reading_it() {
     assert_eq!(dir.run(&format!("{sweep} -f cluster.yaml --out sweep")).0, 99);
     assert!(dir.run("diff cluster.yaml cluster.yaml --fail-on-open --brief --out diff").1.starts_with("MET"));
     assert!(dir.run("report out --brief").1.starts_with("OPEN  1 release was not read"));
-    assert!(dir.run("report out --format junit").1.contains("<skipped"));
+    assert!(dir.run("report out --format junit").1.contains("<failure type=\"open\""));
 }
 
 #[test]

@@ -5,6 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
+/// The commands that exit with 99 unless the verdict is MET.
+const GATES: [&str; 6] = ["run", "audit", "diff", "headroom", "size", "merge"];
+
 /// Returns the program to test. `EKSSIM_PROGRAM` may give the absolute path of a faster build of the same source.
 pub fn program() -> PathBuf {
     std::env::var_os("EKSSIM_PROGRAM").map_or_else(|| env!("CARGO_BIN_EXE_ekssim-under-test").into(), PathBuf::from)
@@ -14,17 +17,28 @@ pub fn program() -> PathBuf {
 pub struct TestDir {
     directory: TempDir,
     draws_pages: bool,
+    allows_open: bool,
 }
 
 impl TestDir {
-    /// Its commands write no `report.html` and no charts.
+    /// Its commands write no `report.html` and no charts. Its gates get `--allow-open`, because most tests make too few
+    /// runs for a verdict. So their exit code 99 always means MISSED.
     pub fn new() -> TestDir {
-        TestDir { directory: tempfile::tempdir().expect("a temporary directory"), draws_pages: false }
+        TestDir {
+            directory: tempfile::tempdir().expect("a temporary directory"),
+            draws_pages: false,
+            allows_open: true,
+        }
     }
 
     /// Lets later commands write pages and charts, as they do for users.
     pub fn with_pages(self) -> TestDir {
         TestDir { draws_pages: true, ..self }
+    }
+
+    /// Lets OPEN and UNKNOWN fail later gates, as they do for users.
+    pub fn with_default_gates(self) -> TestDir {
+        TestDir { allows_open: false, ..self }
     }
 
     pub fn path(&self) -> &Path {
@@ -34,8 +48,11 @@ impl TestDir {
     /// Returns an `ekssim` command with the arguments in `line`. The command runs in this directory, and does not
     /// inherit the environment variables that control color.
     pub fn ekssim(&self, line: &str) -> Command {
-        let mut command = Command::new(program());
-        command.current_dir(self.path()).args(split_arguments(line));
+        let (mut command, mut arguments) = (Command::new(program()), split_arguments(line));
+        if self.allows_open && arguments.len() > 1 && GATES.contains(&arguments[0].as_str()) {
+            arguments.insert(1, "--allow-open".to_owned());
+        }
+        command.current_dir(self.path()).args(arguments);
         command.env("EKSSIM_NO_PAGE", (!self.draws_pages).to_string());
         for variable in ["NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE"] {
             command.env_remove(variable);

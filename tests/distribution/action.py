@@ -120,13 +120,13 @@ class GivenProgram(ActionTest):
         self.assertEqual((self.workspace / "my out/summary.md").read_text("utf-8"), job.summary)
         self.assertTrue(json.loads((self.workspace / "my out/results.sarif").read_bytes())["runs"][0]["results"])
 
-    def test_open_verdict_passes_with_a_warning(self) -> None:
-        job = self.run_action({"files": CLUSTER, "arguments": QUICK_AUDIT})
+    def test_open_verdict_passes_with_a_warning_on_request(self) -> None:
+        job = self.run_action({"files": CLUSTER, "arguments": QUICK_AUDIT, "fail-on-open": "false"})
         self.assert_ends(job, 0, "open")
         self.assertIn("::warning ", job.log)
 
-    def test_open_verdict_fails_on_request(self) -> None:
-        job = self.run_action({"files": CLUSTER, "arguments": QUICK_AUDIT, "fail-on-open": "true"})
+    def test_open_verdict_fails_the_step(self) -> None:
+        job = self.run_action({"files": CLUSTER, "arguments": QUICK_AUDIT})
         self.assert_ends(job, MISSED, "open")
 
     def test_harmless_change_passes_without_annotations(self) -> None:

@@ -214,7 +214,7 @@ class Tester:
         deciding = {weakness["name"] for weakness in audit["audit"]["weaknesses"] if weakness["decides"]}
         findings = [each for each in audit["audit"]["findings"] if each["weakness"] in deciding]
         found = {f"{each['service']} in {each['incidents'][0]}" for each in findings if not each["is_secondary"]}
-        code, _ = self.call(subject, f"run zone-outage --sensitivity off -f {file}")
+        code, _ = self.call(subject, f"run zone-outage --sensitivity off --allow-open -f {file}")
         return found | ({"zone-outage"} if code == MISSED else set())
 
     def test(self, mutant: Mutant) -> tuple[str, str, set[str]]:

@@ -125,7 +125,7 @@ class Studies:
             sys.exit(f"{command}: {done.stderr}")
         result: Object = json.loads((self.directory / "out/result.json").read_text())
         self.expect(f"{command}: stored verdict", result["verdict"], result["short_answer"]["verdict"])
-        fails = result["verdict"] == "missed" and result["study"] in ("run", "size")
+        fails = result["verdict"] not in ("met", None) and result["study"] in ("run", "size")
         self.expect(f"{command}: exit code", done.returncode, 99 if fails else 0)
         return result
 

@@ -28,7 +28,7 @@ fn with_source(text: &str, defect: &Defect) -> String {
     if defect.source.is_empty() { text } else { format!("{text} [{}]", defect.source) }
 }
 
-/// Returns an entry for each defect that is not accepted. It does not repeat what `screen` already states.
+/// Returns an entry for each defect that is not accepted, and the names of the gaps. It does not repeat what `screen` already states.
 pub(super) fn entries(judged: &Judged, screen: &ShortAnswer, has_problem_for_each: bool) -> Vec<Entry> {
     let defects = judged.reported_defects();
     // An audit has a problem for each defect that decides.
@@ -59,6 +59,17 @@ pub(super) fn entries(judged: &Judged, screen: &ShortAnswer, has_problem_for_eac
     let mut entries: Vec<Entry> = left.iter().take(STATED_DEFECTS_MAX).enumerate().filter_map(entry).collect();
     if left.len() > LEADING_DEFECTS {
         entries.push(Label::Caveat.entry("the input has further problems, which `ekssim check` lists"));
+    }
+    let names = judged.names_of_gaps();
+    let (leading, further) = names.split_at(names.len().min(LEADING_DEFECTS));
+    if !leading.is_empty() {
+        let gaps = if names.len() == 1 { "the gap" } else { "a gap" };
+        let more = if further.is_empty() { "" } else { ", or another that the report names" };
+        let text = format!("to accept {gaps}, list {}{more} under [service_limits.accepted]", leading.join(" or "));
+        entries.push(Label::Caveat.entry(text));
+    }
+    if !further.is_empty() {
+        entries.push(Label::Caveat.entry(format!("the other gaps are {}", further.join(", "))).placed(Place::Details));
     }
     entries
 }

@@ -147,6 +147,22 @@ impl Judged {
         &self.reasons
     }
 
+    /// Returns the names by which a team can accept the reasons of an OPEN verdict.
+    pub fn names_of_gaps(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for reason in self.reasons.iter().filter(|_| self.verdict == Some(Open)) {
+            let name = match reason {
+                // A study's own doubts have no kind of diagnostic, and an assumption only excuses a miss.
+                Reason::Defect(it) if it.is_of_diagnostic() && DiagnosticKind::from_name(&it.reason).is_none() => None,
+                Reason::Defect(it) => self.evidence.defects.contains(it).then(|| it.name()),
+                Reason::Gap(gap) => gap.name(),
+                Reason::AssumedReplicas => None,
+            };
+            names.extend(name.filter(|it| !names.contains(it)));
+        }
+        names
+    }
+
     /// Returns the reason why the verdict is not that of the runs, or why more runs cannot decide it.
     pub(crate) fn overruling_reason(&self) -> Option<&Reason> {
         let is_undecided = |it: &Reason| {

@@ -50,6 +50,10 @@ pub enum Gap {
     UndeliveredLoad {
         text: String,
     },
+    /// A rollout or an update that outlasts the run, so that the rest of it may take a service down.
+    UnfinishedChange {
+        text: String,
+    },
     /// A variant with objectives of its own, in a study that runs no variants.
     UnjudgedVariant {
         text: String,
@@ -68,6 +72,12 @@ impl Gap {
             .map(|(kind, name)| Gap::Unrendered { kind: kind.to_owned(), name: name.to_owned() });
         let variants = spec.plan().notes.iter().filter(|note| note.field == UNJUDGED_VARIANT_FIELD);
         releases.chain(variants.map(|note| Gap::UnjudgedVariant { text: note.text.clone() })).collect()
+    }
+
+    /// Returns the name by which a team accepts the gap, if it can.
+    pub fn name(&self) -> Option<String> {
+        let Gap::Unrendered { kind, name } = self else { return None };
+        Defect::name_of_unread_release(kind, name)
     }
 
     /// Returns the gap that a warning reports, if any.

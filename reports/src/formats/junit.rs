@@ -1,5 +1,5 @@
-//! Renders a result as JUnit XML, with one test case per verdict. A missed objective is a failed test, and an
-//! inconclusive one is a skipped test.
+//! Renders a result as JUnit XML, with one test case per verdict. A missed objective is a failed test. An
+//! inconclusive one is skipped, unless it keeps a gate from passing.
 
 use crate::formats::html::render_template;
 use crate::results::text::harmless;
@@ -13,6 +13,8 @@ struct TestSuite {
     program: String,
     command: String,
     cases: Vec<TestCase>,
+    /// The verdicts of the cases that fail.
+    failing: Vec<VerdictStatus>,
     failures: usize,
     skipped: usize,
     /// The result's summary sentences and warnings.
@@ -29,16 +31,31 @@ struct TestCase {
 }
 
 impl StudyResult {
-    /// Renders the result as JUnit XML.
+    /// Returns whether this is the result of a command that can fail a pipeline. The others explore alternatives, so a
+    /// miss is an answer to their question.
+    pub fn is_of_gate(&self) -> bool {
+        !["compare", "sweep", "advise", "benchmark", "availability"].contains(&self.study.as_str())
+    }
+
+    /// Renders the result as JUnit XML, as its command does by default.
     pub fn to_junit(&self) -> String {
+        self.to_junit_with(self.is_of_gate())
+    }
+
+    /// Renders the result as JUnit XML. With `fails_on_open`, the cases behind an OPEN or UNKNOWN verdict fail.
+    pub fn to_junit_with(&self, fails_on_open: bool) -> String {
         let cases = self.junit_cases();
+        let verdict = self.verdict.or_else(|| self.sentences.first()?.outcome);
+        let undecided = verdict.filter(|it| matches!(it, VerdictStatus::Open | VerdictStatus::Unknown));
+        let failing = Vec::from_iter(undecided.filter(|_| fails_on_open).into_iter().chain([VerdictStatus::Missed]));
         let count = |verdicts: &[VerdictStatus]| cases.iter().filter(|case| verdicts.contains(&case.verdict)).count();
         let suite = TestSuite {
             name: harmless(&self.title),
             program: harmless(&self.program),
             command: harmless(&self.command),
-            failures: count(&[VerdictStatus::Missed]),
-            skipped: count(&[VerdictStatus::Open, VerdictStatus::Unknown]),
+            failures: count(&failing),
+            skipped: cases.len() - count(&failing) - count(&[VerdictStatus::Met]),
+            failing,
             answer: self
                 .sentences
                 .iter()
@@ -71,8 +88,7 @@ impl StudyResult {
         overall.into_iter().chain(cases).collect()
     }
 
-    /// Returns the test cases for `ekssim diff`: one for the whole change, then one for each row. Only a regression is
-    /// a failed test. An objective that is missed both before and after the change is not a regression.
+    /// Returns the test cases for `ekssim diff`: one for the whole change, then one for each row. An objective that is missed both before and after the change is not a regression.
     fn junit_diff_cases(&self) -> Vec<TestCase> {
         let case = |row: &Row| {
             let [metric, before, after, result, cause] = &row.cells[..] else { return None };

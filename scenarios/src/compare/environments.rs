@@ -1,8 +1,8 @@
 //! Compares each environment that a change touches.
 
-use super::Comparison;
 use super::inputs::ParsedFiles;
 use super::unsimulated_changes::unsimulated_change;
+use super::{Comparison, UnsimulatedChange};
 use crate::load::import::bad_objects::{BadObject, leave_out};
 use crate::load::import::input_files::InputFiles;
 use crate::read::files::STDIN_NAME;
@@ -83,7 +83,10 @@ impl EnvironmentComparisons {
         }
         let mut unjudged = sides[0].unjudged_changes(&sides[1]);
         unjudged.extend(edited_bad.into_iter().map(|name| (name, "changed, and it cannot be read".to_owned())));
-        touched[0].1.unsimulated.extend(unjudged.iter().map(|(subject, reason)| unsimulated_change(subject, reason)));
+        for (subject, reason) in unjudged {
+            let change = UnsimulatedChange { is_acceptable: false, ..unsimulated_change(&subject, reason) };
+            touched[0].1.unsimulated.push(change);
+        }
         Ok(EnvironmentComparisons { touched, untouched })
     }
 }

@@ -14,6 +14,7 @@ use crate::read::fields;
 use crate::read::references::{is_cluster_scoped, nodes_at, text_at};
 use crate::read::releases::{is_live, render_command};
 use crate::read::terraform::{Action, ChangeVerb, ResourceChange, path_without_secrets, text_in};
+use crate::read::workloads::has_unknown_pods;
 use crate::resolve::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::tree::Node as Toml;
@@ -39,7 +40,7 @@ const RISKY_TO_CHANGE_KIND_SUFFIXES: &str = "Role RoleBinding PodIdentityAssocia
 /// The fields that are not simulated, and that do no harm in a working cluster until they change. They decide whether a
 /// pod can start, pass its probes, resolve names or be reached.
 const RISKY_TO_CHANGE_FIELDS: &str = "httpGet exec grpc tcpSocket command securityContext imagePullSecrets dnsPolicy dnsConfig \
-    hostAliases postStart runtimeClassName ephemeral-storage sizeLimit accessModes loadBalancerSourceRanges \
+    hostAliases postStart schedulerName schedulingGates resourceClaims runtimeClassName ephemeral-storage sizeLimit accessModes loadBalancerSourceRanges \
     loadBalancerClass externalName tls subnets loadBalancerSubnets";
 /// The suffixes of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
 const ACCESS_ANNOTATION_SUFFIXES: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
@@ -61,7 +62,8 @@ const UNKNOWN_USERS_REASON: &str = "and only the references to it in the input a
 const HARMLESS_EKSCTL_FIELDS: [&str; 5] = ["tags", "annotations", "cloudWatch", "ssh", "propagateASGTags"];
 
 pub(super) fn unsimulated_change(subject: &str, reason: impl Into<String>) -> UnsimulatedChange {
-    UnsimulatedChange { subject: subject.to_owned(), reason: reason.into(), is_removal: false, is_unused: false }
+    let (subject, reason) = (subject.to_owned(), reason.into());
+    UnsimulatedChange { subject, reason, is_removal: false, is_unused: false, is_acceptable: true }
 }
 
 fn change_with_verb(subject: &str, verb: ChangeVerb, reason: &str) -> UnsimulatedChange {
@@ -194,12 +196,14 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
                 format!("and the effect of {} is not simulated", annotation.unwrap_or_default())
             }
             _ if verb == ChangeVerb::Deleted && !is_safely_deleted(kind, either) => UNKNOWN_USERS_REASON.to_owned(),
+            _ if has_unknown_pods(either) => "and its pods are not simulated".to_owned(),
             [Some(_), Some(_)] if kind.ends_with("NodeClass") && old.zip(new).is_some() => {
                 "and the software on its new nodes is not simulated".to_owned()
             }
             [Some(old_paths), Some(new_paths)] => {
                 let risky = old.zip(new).and_then(|(old, new)| changed_risky_field(old, new));
-                match (&old_paths ^ &new_paths).first().map(String::as_str).or(risky) {
+                let edited = old.zip(new).and_then(|(old, new)| new_paths.iter().find(|it| differ_at(it, old, new)));
+                match (&old_paths ^ &new_paths).first().map(String::as_str).or(risky).or(edited.map(String::as_str)) {
                     Some(field) => format!("and {field} is not simulated"),
                     None => continue,
                 }
@@ -298,6 +302,7 @@ fn changed_risky_field(old: &Node, new: &Node) -> Option<&'static str> {
         let [old, new] = [old, new].map(|object| {
             let mut found = Vec::new();
             object.peek("spec").into_iter().for_each(|spec| collect(spec, key, &mut found));
+            found.retain(|value| value.text() != Some("default-scheduler"));
             found.retain(|value| !(value.is_null() || *key == "tcpSocket" && probes_declared_port(value, object)));
             found
         });
@@ -311,6 +316,24 @@ fn changed_risky_field(old: &Node, new: &Node) -> Option<&'static str> {
             _ => old.len() != new.len() || !has_all(&new, &old),
         }
     })
+}
+
+/// Returns whether two objects differ in the field of a reported path. Such a path may omit its start, and its last key may
+/// contain dots.
+fn differ_at(path: &str, old: &Node, new: &Node) -> bool {
+    fn collect<'n>(node: &'n Node, path: &str, parent: &str, found: &mut Vec<&'n Node>) {
+        for entry in node.peek_entries() {
+            match path.strip_suffix(&*entry.key).and_then(|it| it.strip_suffix('.')) {
+                Some(start) if start.ends_with(parent) => found.push(&entry.node),
+                _ => collect(&entry.node, path, &entry.key, found),
+            }
+        }
+        node.peek_items().iter().for_each(|item| collect(item, path, parent, found));
+    }
+    let [mut before, mut after] = [Vec::new(), Vec::new()];
+    collect(old, path, "", &mut before);
+    collect(new, path, "", &mut after);
+    before.len() != after.len() || before.iter().zip(after).any(|(old, new)| !is_equivalent(old, new))
 }
 
 fn has_any_suffix(name: &str, endings: &str) -> bool {
@@ -352,7 +375,8 @@ fn unsimulated_field_paths(object: &Node) -> Option<SortedSet<String>> {
     Importer::default()
         .import_object(1, &object)
         .then(|| fields::report_ignored_fields(1, &object, &mut diagnostics))?;
-    let relevant = diagnostics.ignored_fields.into_iter().filter(|(_, field)| field.impact == Impact::Warn);
+    let relevant =
+        diagnostics.ignored_fields.into_iter().filter(|(_, field)| matches!(field.impact, Impact::Warn | Impact::Gap));
     Some(relevant.map(|(path, _)| path).collect())
 }
 

@@ -24,7 +24,7 @@ use crate::read::repository::settings_files::{self, TomlKind};
 use crate::read::telemetry::Telemetry;
 use crate::read::{cluster, eksctl, fields, files, mutating_policies, references, releases, terraform, workloads};
 use crate::resolve::scenario::defects;
-use crate::tables::diagnostics::{Diagnostics, IgnoredField, Impact, Message};
+use crate::tables::diagnostics::{Diagnostics, IgnoredField, Message};
 use crate::tables::imported::{EksctlSource, Imported};
 use crate::tables::manifests::Manifests;
 use crate::tables::resource_ids::ResourceIds;
@@ -479,7 +479,7 @@ fn notes_from_diagnostics(
         all.push(Diagnostic::new(DiagnosticKind::NotModeled, place(line), name, text));
     }
     for (field, IgnoredField { impact, text, count, line }) in diagnostics.ignored_fields {
-        let kind = if impact == Impact::Warn { DiagnosticKind::UnreadField } else { DiagnosticKind::NotModeled };
+        let kind = impact.diagnostic_kind();
         let text = if count == 1 { text } else { format!("{text} ({count} times)") };
         all.push(Diagnostic::new(kind, place(line), field, text));
     }

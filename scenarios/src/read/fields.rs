@@ -5,7 +5,7 @@
 //! and the kinds that are not supported, `fields/known.txt` says how much it matters to ignore them.
 //!
 //! If an ignored field can change whether a scenario passes, the field is reported as a note of kind `Warning`, next to
-//! the verdict. `ekssim snapshot` also uses the marks on the values, to drop unneeded fields from objects (see
+//! the verdict. If it affects where pods run, or when they become Ready or stop, it also prevents MET. `ekssim snapshot` also uses the marks on the values, to drop unneeded fields from objects (see
 //! [`trim_unread`]).
 
 mod ignored_fields;
@@ -17,7 +17,7 @@ mod unsupported_kinds;
 pub(crate) use ignored_fields::report_ignored_fields;
 pub(crate) use invalid_values::report_invalid_values;
 pub(crate) use trim::{json_to_node, trim_unread};
-pub(crate) use unsupported_kinds::{is_harmless_kind, is_passive_kind, report_unsupported_object};
+pub(crate) use unsupported_kinds::{is_harmless_kind, missing_pods_warning, report_unsupported_object};
 
 use crate::tables::diagnostics::Impact;
 use crate::text::yaml::Node;

@@ -7,7 +7,7 @@ use super::terraform::text_in;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_eks::objects::DiagnosticKind;
+use sim_eks::objects::{Diagnostic, DiagnosticKind};
 use sim_eks::spec::Spec;
 
 /// The API group of each policy engine, its kinds that can mutate, and the keys under which they say how.
@@ -40,7 +40,8 @@ pub(crate) fn warn(file: u32, object: &Node, diagnostics: &mut Diagnostics) -> b
         fields.join(", ")
     );
     let subject = format!("{}{}", Spec::MUTATED_FIELD_PREFIX, fields.join(" "));
-    diagnostics.warn(DiagnosticKind::Approximation, Line { file, ..Line::from(object.line) }, subject, text);
+    let gap = Diagnostic::new(DiagnosticKind::UnsimulatedField, "", subject, text).about(format!("{kind} {name}"));
+    diagnostics.warnings.push((Line { file, ..Line::from(object.line) }, gap));
     true
 }
 

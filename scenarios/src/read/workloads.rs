@@ -77,6 +77,7 @@ use disruption_budgets::DisruptionBudgets;
 use field_cursor::FieldCursor;
 use jobs::JobImporter;
 pub(crate) use node_pressure::evicted_for;
+pub(crate) use operators::has_unknown_pods;
 use pod::Pod;
 pub(crate) use pod::REVISION_LABELS;
 use pod_health::UnreadyPod;
@@ -191,7 +192,7 @@ impl WorkloadImporter {
             _ => match object.at("spec.template") {
                 Some(template) => self.import_controller(kind, (object, template), namespace, name),
                 None => diagnostics.add_unmodelled_with_impact(
-                    Impact::Warn,
+                    Impact::Gap,
                     format!("{kind} without a template"),
                     object.line(),
                 ),

@@ -177,7 +177,7 @@ fn build_from_tree(
     let resolve_draft = |draft: Translation, errors: &mut Errors| {
         let file = fields::validate_table(&draft.tables, &format::SCENARIO, "", errors);
         let mut model = resolve(&file, &PlanRole::Scenario(&[]), source, &overrides, Some(draft), errors)?;
-        defects::write_from_diagnostics(&file, &mut model);
+        defects::write_from_diagnostics(&file, overrides.imported.map(|it| it.tables), &mut model);
         Some(model)
     };
     let validate = |tree: &Item, errors: &mut Errors| {
@@ -199,7 +199,7 @@ fn build_from_tree(
             settling::resolve(file, overrides.replaces_cluster, source.is_built_in(), &set_paths, &mut model);
             (hooks.lint)(&mut model, &SourcePositions::new(file, errors));
         }
-        defects::write_from_diagnostics(file, &mut model);
+        defects::write_from_diagnostics(file, overrides.imported.map(|it| it.tables), &mut model);
         if overrides.imported.is_some_and(|imported| imported.has_design) {
             own_cluster::assumed_objectives::mark_for_information(file, &mut model);
         }

@@ -235,6 +235,19 @@ pub(crate) enum Impact {
     Note,
     /// Ignoring the field or kind can change a verdict.
     Warn,
+    /// The field or kind affects where pods run, or when they become Ready or stop. Ignoring it prevents MET.
+    Gap,
+}
+
+impl Impact {
+    /// Returns the kind of diagnostic that reports the field or kind.
+    pub fn diagnostic_kind(self) -> DiagnosticKind {
+        match self {
+            Impact::Ignore | Impact::Note => DiagnosticKind::NotModeled,
+            Impact::Warn => DiagnosticKind::UnreadField,
+            Impact::Gap => DiagnosticKind::UnsimulatedField,
+        }
+    }
 }
 
 /// A manifest field or an object kind that every importer ignored, with the number of its occurrences.
@@ -255,7 +268,7 @@ impl IgnoredField {
     pub(crate) fn not_modelled(name: &str, impact: Impact, line: Line) -> IgnoredField {
         let text = match impact {
             Impact::Ignore | Impact::Note => "not modeled".to_owned(),
-            Impact::Warn => format!("not modeled, and {name} can change the result"),
+            Impact::Warn | Impact::Gap => format!("not modeled, and {name} can change the result"),
         };
         IgnoredField { impact, text, count: 1, line }
     }

@@ -1,7 +1,7 @@
 //! Writes and reads the `[[notes]]` tables of a scenario. The importer stores its warnings and assumptions in these
 //! tables, so every later report on the scenario can show them.
 
-use super::fields::Fields;
+use super::fields::{Fields, normalize_whitespace};
 use super::table_builder::Table;
 use super::tree::Line;
 use crate::known::former_names::TRAFFIC_WARNING_KIND;
@@ -34,12 +34,14 @@ pub(crate) fn note_to_table(note: &Diagnostic) -> Table {
     if !note.place.is_empty() {
         table.set_text("place", line, &note.place);
     }
-    table.set_text("about", line, &note.field).set_text("text", line, &note.text);
+    // A name in the input may be blank, which no text in a table may.
+    let or_unnamed = |name: &str| if normalize_whitespace(name).is_some() { name } else { "(no name)" }.to_owned();
+    table.set_text("about", line, or_unnamed(&note.field)).set_text("text", line, &note.text);
     if !matches!(note.kind, DiagnosticKind::AppliedDefault | DiagnosticKind::NotModeled) {
         table.set_text("code", line, note.kind.name());
     }
     if note.object != note.field || !note.members.is_empty() {
-        table.set_text_list("objects", line, note.each().iter().map(|it| it.object.clone()));
+        table.set_text_list("objects", line, note.each().iter().map(|it| or_unnamed(&it.object)));
     }
     write_settings(&mut table, &note.settings);
     table
@@ -75,8 +77,11 @@ pub(crate) fn read_notes(file: &Fields) -> Vec<Diagnostic> {
         if is_obsolete(fields, file) || is_declared_rendered(NoteTopic::new(kind, &note), file) {
             continue;
         }
-        let read =
-            Diagnostic { settings: read_settings(fields), ..Diagnostic::new(kind, note.place, note.field, note.text) };
+        let settings = read_settings(fields);
+        // Earlier releases wrote this for the pods of an operator.
+        let lacks_pods = kind == DiagnosticKind::MissingInput && settings.contains(&SettingGroup::Manifests);
+        let kind = if lacks_pods { DiagnosticKind::UnreadObject } else { kind };
+        let read = Diagnostic { settings, ..Diagnostic::new(kind, note.place, note.field, note.text) };
         all.push(match fields.texts("objects").map_or(&[][..], Vec::as_slice) {
             [] => read,
             [only] => read.about(&only.text),

@@ -51,8 +51,8 @@ pub struct Diff {
     #[arg(long)]
     pub fail_on_deletion: bool,
 
-    /// Accept a broken reference, deletion or regression, named as in the result, such as 'Service shop/cart' or
-    /// regression:zone-outage:shop/cart (repeatable)
+    /// Accept a broken reference, a change that is not simulated or a regression, named as in the result, such as
+    /// 'Service shop/cart' or regression:zone-outage:shop/cart (repeatable)
     #[arg(long, value_name = "NAME")]
     pub accept: Vec<String>,
 

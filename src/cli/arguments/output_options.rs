@@ -22,7 +22,13 @@ pub struct OutputOptions {
     #[arg(help_heading = help::OUTPUT)]
     pub brief: bool,
 
-    /// Also exit with code 99 if the verdict is OPEN or UNKNOWN
+    /// Exit with code 0 if the verdict is OPEN or UNKNOWN. JUnit then skips those test cases
+    #[arg(long)]
+    #[arg(help_heading = help::OUTPUT)]
+    pub allow_open: bool,
+
+    /// Exit with code 99 if the verdict is OPEN or UNKNOWN. This overrides --allow-open, and is the default for run,
+    /// audit, diff, headroom and size
     #[arg(long)]
     #[arg(help_heading = help::OUTPUT)]
     pub fail_on_open: bool,
@@ -61,6 +67,11 @@ impl OutputOptions {
     /// Returns the error for `--format sarif` with a result that is not an audit's.
     pub fn sarif_error() -> Failure {
         Failure::Usage("--format sarif can only be used with `ekssim audit` and its results".to_owned())
+    }
+
+    /// Returns whether OPEN and UNKNOWN fail. By default they do where a miss does, which is in a gate.
+    pub fn fails_on_open(self, is_gate: bool) -> bool {
+        self.fail_on_open || is_gate && !self.allow_open
     }
 
     /// Returns whether the short summary is printed.

@@ -18,6 +18,7 @@ const FOREIGN_FILE_SIZE_MAX_MIB: u64 = 32;
 const RESULT_FILE: &str = "result.json";
 
 /// Renders the report again from a stored `record.json` or `result.json`. The stored data is not changed.
+/// This is no gate, so OPEN fails it only on request.
 ///
 /// # Errors
 /// If the file is not a record that this version reads, or I/O fails.
@@ -32,7 +33,8 @@ pub fn report(arguments: &Report) -> Result<Completion, Failure> {
             .out
             .as_deref()
             .or((result.study != "run" && file.ends_with(RESULT_FILE)).then(|| parent_dir(&file)));
-        return output::print_and_write_stored(&result, &text, arguments.printing, out, false, &signals);
+        output::print_and_write_stored(&result, &text, arguments.printing, out, false, &signals)?;
+        return Ok(output::completion_for(output::verdict_for_exit_code(&result), arguments.printing.fail_on_open));
     }
     let StoredReport { file, text, report } = read_stored_report(&arguments.record)?;
     arguments.printing.reject_sarif()?;
@@ -46,7 +48,8 @@ pub fn report(arguments: &Report) -> Result<Completion, Failure> {
     let options = WriteOptions { log, stop: Some(&signals.stop), skips_page: arguments.printing.no_page };
     let files = output::write_report(&report, Some(&text), &out, options);
     let files = files.map_err(|failure| signals.interruption().unwrap_or(failure))?;
-    output::print_report(&report, arguments.printing, Some((&out, &files)))
+    output::print_report(&report, arguments.printing, Some((&out, &files)))?;
+    Ok(output::completion_for(report.outcome(), arguments.printing.fail_on_open))
 }
 
 /// The stored record of a run.

@@ -123,9 +123,9 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     if common.stats {
         terminal::print_stderr(&(display.format_phases() + &format_stats(&report, &log())?));
     }
-    let completion = output::print_report(&report, common.printing, (!common.quiet).then_some((&out, &files)))?;
+    output::print_report(&report, common.printing, (!common.quiet).then_some((&out, &files)))?;
     output::end_log(common, &out, || report.view());
-    Ok(completion)
+    Ok(output::completion_for(report.outcome(), common.printing.fails_on_open(true)))
 }
 
 fn check_precision_has_objectives(common: &CommonArgs, model: &Model) -> Result<(), Failure> {

@@ -11,13 +11,15 @@ use super::table_lines::{ComparedMetric, TableLine};
 use super::transitions::is_about_limit;
 use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::cluster_incidents::Event;
+use reports::diagnosis::judge::Judged;
 use reports::results::short_answer::NextStep;
 use scenarios::former_names::{Accepted, accepting};
 use sim_eks::list_format::{ListStyle, short_list};
-use sim_eks::objects::Severity;
+use sim_eks::objects::{Defect, Severity};
 use sim_eks::record::SERVICES_OVER_LIMIT;
+use sim_eks::spec::Spec;
 use sim_kernel::SortedSet;
-use sim_study::FAILING_FRACTION_MAX;
+use sim_study::{FAILING_FRACTION_MAX, VerdictStatus};
 
 /// The maximum number of names that a note lists.
 const LISTED_NAMES_MAX: usize = 5;
@@ -100,11 +102,15 @@ impl Diff<'_> {
     }
 
     /// Returns the step that accepts all that fails the check. Several regressions in one incident take the name of that incident.
-    pub(super) fn step_that_accepts(&self, rows: &[IncidentResult]) -> Option<NextStep> {
+    pub(super) fn step_that_accepts(&self, rows: &[IncidentResult], judged: &Judged) -> Option<NextStep> {
         let broken = self.comparison.broken_references().iter().map(|it| it.subject.clone());
         let deleted = self.deletions().filter(|_| self.limits.fails_on_deletion).map(|it| it.subject.clone());
         let defects = self.defects.iter().filter(|it| it.severity == Severity::Missed && it.accepted.is_none());
         let mut names: SortedSet<String> = broken.chain(deleted).chain(defects.map(|it| it.name())).collect();
+        if judged.verdict() == Some(VerdictStatus::Open) {
+            let unsimulated = self.comparison.unsimulated().iter().filter(|it| it.is_acceptable && !it.is_unused);
+            names.extend(unsimulated.map(|it| it.subject.clone()).chain(judged.names_of_gaps()));
+        }
         for (incident, row) in self.incidents.iter().zip(rows) {
             names.extend(match regression_names(std::slice::from_ref(row))[..] {
                 [] => None,
@@ -121,14 +127,18 @@ impl Diff<'_> {
             Some(reason) => format!("Accepted: {name} ({reason})."),
             None => format!("Accepted: {name}."),
         };
-        let mut notes: Vec<String> = self.comparison.accepted().iter().map(|it| format!("Accepted: {it}.")).collect();
+        let mut notes: Vec<String> = self.comparison.accepted().map(|it| format!("Accepted: {it}.")).collect();
         notes.extend(used.iter().map(describe));
         let list = |names: Vec<&String>| {
             (!names.is_empty()).then(|| short_list(names, LISTED_NAMES_MAX, ListStyle::AndAllowingOneExtra))
         };
         let accepted_defects = self.defects.iter().filter(|it| it.accepted.is_some());
         notes.extend(accepted_defects.map(|it| format!("Accepted: {}.", it.name())));
-        let is_unused = |name: &&String| !used.contains(name) && self.defects.iter().all(|it| it.name() != **name);
+        let newest = self.incidents.first().and_then(Incident::newest_model);
+        let releases = newest.into_iter().flat_map(|model| Spec::of(model).unrendered_releases());
+        let releases = releases.filter_map(|(kind, name)| Defect::name_of_unread_release(kind, name));
+        let of_input = SortedSet::from_iter(self.defects.iter().map(Defect::name).chain(releases));
+        let is_unused = |name: &&String| !used.contains(name) && !of_input.contains(*name);
         let unused = list(self.comparison.other_accepted_names().iter().filter(is_unused).collect());
         notes.extend(unused.map(|names| format!("--accept names nothing in this result with {names}.")));
         if self.fails_for_removals() {

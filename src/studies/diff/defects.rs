@@ -2,6 +2,7 @@
 //! the input that the change touches.
 
 use super::Diff;
+use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::limits::quota_defects;
 use crate::studies::shared::{Source, cron_jobs};
 use reports::diagnosis::scope::Gap;
@@ -28,6 +29,11 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>, scenario: &
     };
     let (Some(after), before) = (load(comparison.after()), load(comparison.before())) else { return Vec::new() };
     let quotas = quota_defects(before.as_ref(), &after);
+    let completeness = Completeness::of(
+        &Source { extras: Extras { imported: comparison.after(), ..source.extras }, ..source },
+        &after,
+    );
+    let shrinking = before.as_ref().and_then(|before| completeness.doubt_of_unread_pods(before, &after));
     let facts =
         |model: sim_eks::Model| (model.cluster.name.clone(), model.cluster.version.minor, model.objects.defects);
     let (name, version, mut defects) = facts(after);
@@ -62,19 +68,24 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>, scenario: &
             defect.accepted = Some("--accept".to_owned());
         }
     }
+    defects.extend(shrinking);
     defects.sort_by_key(|defect| defect.severity);
     defects
 }
 
 fn is_touched_gap(defect: &Defect, comparison: &Comparison) -> bool {
-    defect.is_of(DiagnosticKind::UnreadFile) && comparison.may_harm_unread_workloads()
+    (defect.is_of(DiagnosticKind::UnreadFile) || defect.is_of_unread_workloads())
+        && comparison.may_harm_unread_workloads()
         || defect.is_of(DiagnosticKind::UnknownSetting) && comparison.depends_on(&defect.settings)
 }
 
 impl Diff<'_> {
-    /// Returns whether a gap is a release that neither side has read, and that the change leaves alone.
-    pub(super) fn leaves_alone(&self, gap: &Gap) -> bool {
+    /// Returns whether a gap is a release that `--accept` names, or one that neither side has read and the change leaves alone.
+    pub(super) fn can_pass_despite(&self, gap: &Gap) -> bool {
         let Gap::Unrendered { kind, name } = gap else { return false };
+        if gap.name().is_some_and(|it| self.comparison.other_accepted_names().contains(&it)) {
+            return true;
+        }
         let before = self.incidents.first().and_then(|it| it.models[0].as_deref().ok());
         !self.comparison.may_harm_unread_workloads()
             && before.is_some_and(|model| Spec::of(model).unrendered_releases().any(|it| it == (kind, name)))

@@ -86,9 +86,8 @@ impl IncidentLoader<'_> {
         let restarts = incidents.iter().flatten().filter(|incident| incident.event == Event::Restart);
         let components: Vec<&String> = restarts.flat_map(|incident| &incident.target).collect();
         let mut reach = Reach::of(self.comparison.edited_parts(), [&before, &after], &graphs, &components);
-        let running = [&*before, &*after].map(super::presence::running_services);
-        reach.has_lasting_service = reach.services.iter().any(|it| running.iter().all(|side| side.contains(it)))
-            || !super::renames::former_names([&before, &after]).is_empty();
+        let running = super::presence::running_services(&after);
+        reach.has_running_service = reach.services.iter().any(|it| running.contains(it));
         reach.is_exhaustive = is_exhaustive;
         if reach.affects_failures() && !reach.is_cluster_wide {
             incidents.iter_mut().for_each(join_node_upgrades);
@@ -133,6 +132,35 @@ impl IncidentLoader<'_> {
         incidents
     }
 
+    /// A new service has no rollout before the change. Its other incidents need no row of their own, because they act on
+    /// the whole cluster, and the loss of a zone includes that of its node.
+    fn load_rollout_of_new_services(
+        &self,
+        rollout: &cluster_incidents::Incident,
+        at_rest: &ClusterAtRest,
+    ) -> Option<Incident> {
+        let ([before, after], graph) = (&at_rest.models, &at_rest.graphs[1]);
+        let [_, started] = super::presence::stopped_and_started([before, after]);
+        let is_new = |service: &usize| started.contains(&graph.services()[*service].name);
+        let workloads = Vec::from_iter(running_workloads(after).filter(|it| graph.services_of(*it).iter().any(is_new)));
+        let target = match workloads[..] {
+            [] => return None,
+            [only] => after.workload_full_name(only),
+            _ => counted(workloads.len(), "new workload"),
+        };
+        let sets = workloads.iter().map(|it| rollout_of(after, *it)).chain(rollout.sets.clone()).collect();
+        let mut incident = self.load(SCENARIO, IncidentKind::Derived, sets).incident;
+        incident.models[0] = Ok(Arc::clone(before));
+        Some(Incident {
+            name: rollout.name.clone(),
+            title: format!("{} of {target}", rollout.title),
+            kind: IncidentKind::RolloutOfNewServices,
+            event: Some(rollout.event),
+            pinned_scenario: None,
+            ..incident
+        })
+    }
+
     /// Loads an incident once for each workload or node that it should act on.
     fn load_with_targets(&self, incident: &cluster_incidents::Incident, at_rest: &ClusterAtRest) -> Vec<Incident> {
         let (model, reach, all) = (&*at_rest.models[1], &at_rest.reach, at_rest.common_workloads());
@@ -157,7 +185,7 @@ impl IncidentLoader<'_> {
                     };
                     Some(load(&format!(" of {target}"), workloads.iter().map(|it| rollout_of(model, *it)).collect()))
                 });
-                rollouts.collect()
+                rollouts.chain(self.load_rollout_of_new_services(incident, at_rest)).collect()
             }
             Scope::Node => {
                 let targeted = edited.iter().take(if reach.is_exhaustive { usize::MAX } else { NODE_FAILURES_MAX });

@@ -171,8 +171,13 @@ impl Diff<'_> {
     fn count_incidents(&self, rows: &[IncidentResult], predicate: impl Fn(&IncidentResult) -> bool) -> (usize, usize) {
         let all = self.incidents.iter().zip(rows);
         let all = all.filter(|(it, _)| {
-            matches!(it.kind, IncidentKind::Fault | IncidentKind::Derived | IncidentKind::ScaleOut)
-                && it.newest_model().is_some()
+            matches!(
+                it.kind,
+                IncidentKind::Fault
+                    | IncidentKind::Derived
+                    | IncidentKind::RolloutOfNewServices
+                    | IncidentKind::ScaleOut
+            ) && it.newest_model().is_some()
         });
         all.fold((0, 0), |(some, all), (_, row)| (some + usize::from(predicate(row)), all + 1))
     }

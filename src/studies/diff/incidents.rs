@@ -27,6 +27,8 @@ pub(super) enum IncidentKind {
     Fault,
     /// An incident that an audit derives from the cluster. It is judged by the service limits, as in an audit.
     Derived,
+    /// The workloads that the change starts are rolled out. This is compared with the earlier cluster at rest.
+    RolloutOfNewServices,
     /// The workloads grow until the node autoscaler reaches its limit.
     ScaleOut,
     /// Nothing is simulated. The margins of memory and startup time are compared.

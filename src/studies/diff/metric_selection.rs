@@ -4,7 +4,7 @@
 use super::impairment::{Impairment, drain_blocking_workloads};
 use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION, Metric, ValueSource};
-use super::presence::{present_services, running_services};
+use super::presence::{present_services, running_services, stopped_and_started};
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
@@ -44,6 +44,13 @@ const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
 pub(super) fn metrics_to_compare(incident: &Incident, sides: &[RunsByZone; 2], reach: &Reach) -> Vec<Metric> {
     let (kind, models) = (incident.kind, models_of(sides));
+    if kind == IncidentKind::RolloutOfNewServices {
+        let [_, started] = stopped_and_started(models);
+        return over_limit_metrics(sides)
+            .into_iter()
+            .filter(|it| started.iter().any(|new| new == it.subject()))
+            .collect();
+    }
     let mut metrics = objective_metrics(models[0], &sides[1]);
     // Which Jobs and applications share the node of an edited workload or of a webhook is a matter of chance.
     let is_about_release = incident.event == Some(Event::WebhookNodeFailure) && !reach.is_cluster_wide;
@@ -76,7 +83,7 @@ pub(super) fn metrics_to_compare(incident: &Incident, sides: &[RunsByZone; 2], r
             .concat()
         }
         IncidentKind::Fault | IncidentKind::Derived => derived_incident_metrics(incident, sides, reach),
-        IncidentKind::Margins => Vec::new(),
+        IncidentKind::Margins | IncidentKind::RolloutOfNewServices => Vec::new(),
         IncidentKind::ScaleOut => vec![Metric::new("pods.pending.end", FLOOR_PODS)],
         IncidentKind::Transition(_) => outage_metrics(sides),
     };
@@ -152,7 +159,8 @@ fn dropped_request_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
         .collect()
 }
 
-/// Returns a metric for each service or dependency that exceeds its limit in any run of either side.
+/// Returns a metric for each service or dependency that exceeds its limit in any run of either side. One that is
+/// new has kept its limit before the change.
 fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
     let outcomes = sides.iter().flat_map(RunsByZone::outcomes);
     let over: SortedSet<&String> = outcomes.filter(|(_, it)| it.is_over_limit()).map(|(name, _)| name).collect();
@@ -160,17 +168,15 @@ fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
         return Vec::new();
     }
     let models = models_of(sides);
-    let names = names_in_both_models(models, |model| {
-        let dependencies = model.objects.dependencies.iter().map(|it| it.name.clone());
-        running_services(model).into_iter().chain(dependencies).collect()
-    });
+    let (mut names, former_names) = (running_services(models[1]), former_names(models));
+    names.extend(models[1].objects.dependencies.iter().map(|it| it.name.clone()));
     let metric = |name| Metric {
         value_source: ValueSource::PerWorkload(Impairment::OverLimit, name),
         unit: Unit::Share,
         ..Metric::new("", FLOOR_OVER_LIMIT_FRACTION)
     };
-    let renamed = former_names(models).into_iter().filter(|(new, old)| over.contains(&new) || over.contains(&old));
-    names.into_iter().filter(|name| over.contains(&name)).chain(renamed.map(|(new, _)| new)).map(metric).collect()
+    let is_over = |name: &String| over.contains(&name) || former_names.get(name).is_some_and(|old| over.contains(&old));
+    names.into_iter().filter(is_over).map(metric).collect()
 }
 
 /// Returns whether the model runs the traffic peak scenario of a benchmark suite. That scenario tests scaling and

@@ -47,7 +47,7 @@ impl Diff<'_> {
         let (warnings, model): (Vec<RunWarning>, _) = (warnings.collect(), self.model_with_preexisting_warnings());
         let spec = model.as_ref().map(Spec::of);
         let mut evidence = spec.map(Evidence::of_input).unwrap_or_default();
-        evidence.gaps.retain(|gap| !self.leaves_alone(gap));
+        evidence.gaps.retain(|gap| !self.can_pass_despite(gap));
         evidence.gaps.extend(warnings.iter().filter_map(Gap::of_warning));
         evidence.gaps.extend(rows.iter().find_map(|row| row.undecided_limit.clone()));
         // The regressions that depend on a gap are already inconclusive, so there is no miss left to excuse.
@@ -84,7 +84,7 @@ impl Diff<'_> {
         } else if rows.iter().any(IncidentResult::is_mostly_down_before) {
             answer.screen.decide_by("first repair what is down before the change");
         }
-        answer.screen.next_steps.extend(self.step_that_accepts(rows));
+        answer.screen.next_steps.extend(self.step_that_accepts(rows, judged));
         if let Some([before, after]) = self.monthly_costs(rows) {
             let count = |finding| rows.iter().filter(|row| row.most_severe_finding() == finding).count().to_string();
             let figures = [
@@ -186,9 +186,7 @@ impl Diff<'_> {
             return notes;
         }
         if rows.iter().any(|row| row.most_severe_finding() == MetricFinding::Inconclusive) {
-            notes.push(
-                "An inconclusive row does not fail the check. A higher --max-replications may decide it.".to_owned(),
-            );
+            notes.push("A higher --max-replications may decide an inconclusive row.".to_owned());
         }
         let cost = self.monthly_costs(rows).map(|usd| usd.map(|usd| Cell::usd(usd).text));
         notes.extend(cost.map(|[before, after]| {

@@ -123,7 +123,10 @@ impl PinnedScenario {
             IncidentKind::Derived => model
                 .objectives
                 .retain(|it| ![SERVICES_OVER_LIMIT, "traffic.availability"].contains(&it.measure.as_str())),
-            IncidentKind::Fault | IncidentKind::Margins | IncidentKind::Transition(_) => {}
+            IncidentKind::Fault
+            | IncidentKind::RolloutOfNewServices
+            | IncidentKind::Margins
+            | IncidentKind::Transition(_) => {}
         }
         Ok(model)
     }

@@ -1,4 +1,5 @@
-//! The services that run on each side of a change. A service without replicas is absent, so nothing is compared for it.
+//! The services that run on each side of a change. A service without replicas is absent. One that starts has nothing to be
+//! compared with, so it is judged by its limits.
 
 use super::Diff;
 use super::renames::former_names;
@@ -26,17 +27,20 @@ pub(super) fn running_services(model: &Model) -> SortedSet<String> {
     present_services(model).into_iter().map(|service| service.name).collect()
 }
 
+/// Returns the services that a change stops, and those that it starts. A renamed service is neither.
+pub(super) fn stopped_and_started(models: [&Model; 2]) -> [Vec<String>; 2] {
+    let renamed: SortedSet<String> = former_names(models).into_iter().flat_map(<[String; 2]>::from).collect();
+    let [earlier, later] = models.map(running_services);
+    [(&earlier, &later), (&later, &earlier)]
+        .map(|(side, other)| side.difference(other).filter(|name| !renamed.contains(*name)).cloned().collect())
+}
+
 impl Diff<'_> {
-    /// Returns the services that the change stops, and those that it starts. A renamed service is neither.
     pub(super) fn stopped_and_started(&self) -> [Vec<String>; 2] {
-        let Some([Ok(before), Ok(after)]) = self.incidents.first().map(|it| &it.models) else {
-            return Default::default();
-        };
-        let renamed: SortedSet<String> =
-            former_names([before, after]).into_iter().flat_map(<[String; 2]>::from).collect();
-        let [earlier, later] = [before, after].map(|model| running_services(model));
-        [(&earlier, &later), (&later, &earlier)]
-            .map(|(side, other)| side.difference(other).filter(|name| !renamed.contains(*name)).cloned().collect())
+        match self.incidents.first().map(|it| &it.models) {
+            Some([Ok(before), Ok(after)]) => stopped_and_started([before, after]),
+            _ => Default::default(),
+        }
     }
 
     /// Returns clauses such as `stops loans/mailer`.

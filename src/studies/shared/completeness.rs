@@ -1,20 +1,20 @@
 //! Decides whether the input has all the workloads of the cluster. Every study takes that decision from here.
 //!
 //! Without all of them, nothing is MET about the application, and no cluster is advised to shrink: the nodes that look idle may
-//! run what was not read.
+//! run what was not read. Accepting a gap lets a verdict pass, but does not tell what its pods need, so it changes nothing here.
 
 use super::Source;
 use reports::diagnosis::scope::Gap;
 use scenarios::audience::has_application;
 use sim_eks::Model;
-use sim_eks::objects::{Defect, DefectKind, Diagnostic, SettingGroup, Severity};
+use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, SettingGroup, Severity};
 use sim_eks::spec::{NoteTopic, Spec};
 
 /// How much of the application the input has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Completeness {
     Complete,
-    /// Something that may deploy pods was not read. The model has a warning that names it.
+    /// Something that may deploy pods, or a field that says what they need, was not read. The model has a warning that names it.
     PartlyRead,
     /// The model has only add-ons, or a scenario's example pods on the user's cluster.
     NoApplication,
@@ -27,13 +27,14 @@ impl Completeness {
         if !has_pods || has_only_example_pods(source, model) {
             return Completeness::NoApplication;
         }
-        // Accepting an unread file lets a verdict pass, but does not tell which nodes its pods need.
         let is_unread = |it: &Defect| {
             it.is_of_unread_workloads() || it.settings.contains(&SettingGroup::Manifests) && it.may_hide_pods()
         };
-        let hides_pods = |it: &Defect| is_unread(it) || it.is(Severity::Open) && it.may_hide_pods();
+        let hides_pods = |it: &Defect| {
+            is_unread(it)
+                || it.severity == Severity::Open && (it.may_hide_pods() || it.is_of(DiagnosticKind::UnsimulatedField))
+        };
         if Spec::of(model).unrendered_releases().next().is_some()
-            || model.diagnostics.iter().any(Diagnostic::is_of_missing_pods)
             || super::growth::defects_for_capacity(model).iter().any(hides_pods)
         {
             return Completeness::PartlyRead;
@@ -54,16 +55,41 @@ impl Completeness {
         (!self.has_application()).then_some(Gap::NoWorkloads)
     }
 
-    /// Returns what keeps `changed` from passing and from being chosen, if it takes capacity from pods that were not read.
+    /// Returns what keeps `changed` from passing and from being chosen, if it saves on what unread pods may need. That
+    /// cannot be accepted.
     pub fn doubt_about_shrinking(self, today: &Model, changed: &Model) -> Option<Defect> {
         let ([cpu_before, memory_before], [cpu, memory]) = (capacity(today), capacity(changed));
-        if self.is_complete() || cpu >= cpu_before && memory >= memory_before {
-            return None;
-        }
-        let text =
-            "it removes nodes that may run workloads which were not read. Add those workloads, or use ekssim snapshot";
+        let text = match self {
+            Completeness::Complete => return None,
+            _ if cpu < cpu_before || memory < memory_before => {
+                "it removes nodes that may run workloads which were not read. Add those workloads, or use ekssim snapshot"
+            }
+            Completeness::PartlyRead if is_cheaper(changed, today) => {
+                "it has cheaper nodes, or fewer zones or NAT gateways, which may not suit what was not read. Add that, or \
+                 use ekssim snapshot"
+            }
+            _ => return None,
+        };
         Some(Defect::new(DefectKind::NotJudged, "workloads", Severity::Open, text))
     }
+
+    /// The same for a study that may also be asked about a cluster alone, or about its example pods.
+    pub fn doubt_of_unread_pods(self, today: &Model, changed: &Model) -> Option<Defect> {
+        self.doubt_about_shrinking(today, changed).filter(|_| self.has_application())
+    }
+}
+
+/// Returns whether `one` saves on something else than capacity, as with Spot Instances, another processor or a shared NAT gateway.
+fn is_cheaper(one: &Model, other: &Model) -> bool {
+    let price = |model: &Model| -> f64 {
+        let groups = model.cluster.node_groups.iter().filter(|group| group.desired > 0);
+        groups.map(|group| f64::from(group.desired) * model.price_of(group.preferred())).sum()
+    };
+    let zones = |model: &Model| model.cluster.zones.iter().filter(|zone| zone.in_cluster).count();
+    // The order of the groups can change the last digits of the sum.
+    price(other).is_finite() && price(one) < 0.999 * price(other)
+        || zones(one) < zones(other)
+        || one.cluster.network.nat_gateways.len() < other.cluster.network.nat_gateways.len()
 }
 
 fn has_only_example_pods(source: &Source<'_>, model: &Model) -> bool {

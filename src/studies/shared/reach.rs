@@ -25,8 +25,8 @@ pub(crate) struct Reach {
     /// Whether every incident is to run on every service.
     pub is_exhaustive: bool,
     effects: SortedSet<EditEffect>,
-    /// Whether one of `services` runs both before and after the change.
-    pub has_lasting_service: bool,
+    /// Whether one of `services` runs after the change.
+    pub has_running_service: bool,
 }
 
 impl Reach {
@@ -38,7 +38,7 @@ impl Reach {
         components: &[&String],
     ) -> Reach {
         let (objects, effects): (Vec<EditedObject>, Vec<EditEffect>) = edits.into_iter().unzip();
-        let mut reach = Reach { effects: effects.into_iter().collect(), has_lasting_service: true, ..Reach::default() };
+        let mut reach = Reach { effects: effects.into_iter().collect(), has_running_service: true, ..Reach::default() };
         for (model, graph) in models.into_iter().zip(graphs) {
             for workload in (0..model.deployments.len()).filter(|index| is_edited(model, *index, &objects)) {
                 reach.add_workload(workload, model, graph);
@@ -121,7 +121,7 @@ impl Reach {
             Event::NodeUpgrade => in_drains,
             Event::ZoneOutage | Event::ZoneOutageAfterRollout => in_failures,
             Event::Rollout if self.has_other_rollouts() => true,
-            _ if !self.has_lasting_service && !self.is_capacity_scarce() => false,
+            _ if !self.has_running_service && !self.is_capacity_scarce() => false,
             Event::Rollout => in_failures || has(EditEffect::Rollouts) || has(EditEffect::Shutdown),
             Event::FargatePatch | Event::Consolidation | Event::SpotWave => in_drains,
             Event::NodeFailure | Event::SubnetCut | Event::PeakLoad | Event::WebhookNodeFailure => in_failures,

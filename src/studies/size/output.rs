@@ -81,10 +81,16 @@ pub(super) fn build_result(
     let today = search.current_model.as_ref().zip(chosen.as_ref());
     let quotas =
         today.map_or_else(Vec::new, |(today, it)| exceeded_quotas_after_change(today, &it.state.candidate.model));
+    let chosen_model = chosen.as_ref().map(|it| &it.state.candidate.model);
+    let is_in_doubt = |rule: &KeptNodes| chosen_model.is_some_and(|it| rule.leaves_doubt_about(it));
     let is_kept = |rule: &&KeptNodes| {
-        !search.has_explicit_node_counts || chosen.as_ref().is_none_or(|it| rule.is_kept_by(&it.state.candidate.model))
+        !is_in_doubt(rule) && (!search.has_explicit_node_counts || chosen_model.is_none_or(|it| rule.is_kept_by(it)))
     };
     let (kept_rules, broken_rules): (Vec<&KeptNodes>, Vec<&KeptNodes>) = search.kept_nodes.iter().partition(is_kept);
+    let lacks_nodes_for_hpa = search.kept_nodes.iter().any(is_in_doubt);
+    if lacks_nodes_for_hpa {
+        conclusion += ", but an HPA can ask for more pods than that holds";
+    }
     let mut doubts = search.doubts.clone();
     doubts.extend(quotas.into_iter().take(1).map(|quota| quota.text));
     doubts.extend(broken_rules.into_iter().map(|rule| rule.reason.clone()));
@@ -111,6 +117,7 @@ pub(super) fn build_result(
     let steps = [
         (!search.assumed_replicas.is_empty(), STATE_REPLICAS),
         (may_need_more, SET_REQUESTS),
+        (lacks_nodes_for_hpa, "lower the HPA's maximum to what you need, or test more nodes with --nodes"),
         (!doubts.is_empty(), "settle the doubt under Judged"),
     ];
     if let Some((_, step)) = steps.iter().find(|(applies, _)| *applies && verdict == Some(VerdictStatus::Open)) {

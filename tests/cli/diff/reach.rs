@@ -18,8 +18,15 @@ fn edit_runs_only_the_incidents_in_which_it_can_matter() {
         (("replicas = 3", "replicas = 3\nmax_surge = \"2\""), &["a rollout of default/cart"]),
         (("\"1\"", "\"30%\""), &["a node upgrade of general"]),
         (
-            ("[[jobs]]", "[[deployments]]\nname = \"new\"\nreplicas = 1\n[[jobs]]"),
-            &["a rollout of 3 other workloads", "a node upgrade of general", "a zone outage"],
+            ("[[jobs]]", "[[deployments]]\nname = \"new\"\nreplicas = 3\n[[jobs]]"),
+            &[
+                "a rollout of 3 other workloads",
+                "a rollout of default/new",
+                "a node upgrade of general",
+                "a zone outage",
+                "a subnet cut",
+                "a NAT gateway outage",
+            ],
         ),
     ] {
         let result = diff_of(&old, edit, "");
@@ -27,7 +34,11 @@ fn edit_runs_only_the_incidents_in_which_it_can_matter() {
             result["rows"].as_array().unwrap().iter().map(|row| row["name"].as_str().unwrap()).collect();
         names.dedup();
         assert_eq!(names[1..], *incidents, "{edit:?}");
-        assert!(result["verdict"] == "met" && result["runs"].as_u64() < Some(70), "{result}");
+        assert!(
+            result["verdict"] == "met" && result["runs"].as_u64() < Some(25 * (incidents.len() as u64 + 1)),
+            "{}",
+            result["runs"]
+        );
     }
 }
 

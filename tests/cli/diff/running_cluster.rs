@@ -10,6 +10,8 @@ const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmeta
 const CLAIM: &str = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}],";
 const SERVICE: &str = "spec: {selector: {app: mailer}, ports: [{port: 80}]}";
 const ONE_RUN: &str = "--replications 1";
+/// A service that starts with one replica would miss its limits.
+const NO_LIMITS: &str = "--set service_limits.namespaces.loans=none";
 
 fn object(version: &str, kind: &str, name: &str, fields: &str) -> String {
     format!("---\n{{apiVersion: {version}, kind: {kind}, metadata: {{name: {name}, namespace: loans}}, {fields}}}\n")
@@ -56,7 +58,8 @@ fn pod_cannot_leave_the_zone_of_its_volume() {
         diff(&store("a"), &store("b").replace("claimName: data", "claimName: fresh"), "--replications 2")["regressions"],
         0
     );
-    assert_eq!(diff(&store("a").replace("replicas: 1", "replicas: 0"), &store("b"), ONE_RUN)["verdict"], "open");
+    let idle = store("a").replace("replicas: 1", "replicas: 0");
+    assert_eq!(diff(&idle, &store("b"), &format!("{ONE_RUN} {NO_LIMITS}"))["verdict"], "open");
     let unknown = diff(&store(""), &store("b"), "--replications 2");
     assert!(unknown["verdict"] == "open" && summary_text(&unknown).contains("its volume may be in"), "{unknown}");
 }
@@ -81,7 +84,7 @@ fn stateful_set_cannot_be_moved_or_spread_without_its_volumes() {
 #[ignore = "slow"]
 fn workload_without_replicas_is_absent() {
     for (old, new, verb) in [(1, 0, "stops"), (0, 1, "starts")] {
-        for options in ["", "--scenario zone-outage --replications 6"] {
+        for options in [NO_LIMITS, "--scenario zone-outage --replications 6"] {
             let result = diff(&deployment("mailer", old, ""), &deployment("mailer", new, ""), options);
             assert!(summary_text(&result).starts_with(&format!("This change {verb} loans/mailer")), "{result}");
             assert_eq!([&result["verdict"], &result["improvements"]], [&json!("met"), &json!(0)]);

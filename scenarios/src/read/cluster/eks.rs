@@ -316,7 +316,7 @@ fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
         update("maxUnavailablePercentage").map(|percent| desired.saturating_mul(percent).div_ceil(100));
     if group.text(&["updateConfig", "updateStrategy"]) == Some("MINIMAL") {
         diagnostics.add_unmodelled_with_impact(
-            Impact::Warn,
+            Impact::Gap,
             "nodegroup.updateConfig.updateStrategy: MINIMAL",
             group.line(),
         );

@@ -1,6 +1,7 @@
 //! Reports the fields of an object that the importer did not read.
 
 use super::{MappingSchema, kind_of};
+use crate::read::releases::is_live;
 use crate::tables::diagnostics::{Diagnostics, IgnoredField, Impact};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, nearest};
@@ -10,7 +11,8 @@ use crate::text::yaml::{Entry, Node, ReadStatus, Value, truncate_for_message};
 pub(crate) fn report_ignored_fields(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     if object.read_status() != ReadStatus::Skipped && !has_skipped_containers(object) {
         let path = kind_of(object).unwrap_or_default().to_owned();
-        IgnoredFieldVisitor { file, path, diagnostics }.visit(object, MappingSchema::of_object(object));
+        let mut visitor = IgnoredFieldVisitor { file, path, is_live: is_live(object), diagnostics };
+        visitor.visit(object, MappingSchema::of_object(object));
     }
 }
 
@@ -29,6 +31,8 @@ struct IgnoredFieldVisitor<'a> {
     file: u32,
     /// The path to the current value, without list indices.
     path: String,
+    /// Whether the object comes from a running cluster.
+    is_live: bool,
     diagnostics: &'a mut Diagnostics,
 }
 
@@ -71,7 +75,10 @@ impl IgnoredFieldVisitor<'_> {
         } else if field.type_name.is_some() && !is_scalar || is_read && field.impact != Impact::Ignore {
             self.visit(&entry.node, MappingSchema::of_field(field));
         } else if !is_read && field.impact != Impact::Ignore && !field.is_default(&entry.node) {
-            self.report(IgnoredField::not_modelled(&truncate_for_message(&entry.key), field.impact, line));
+            // The pods of a dump show the containers that an annotation adds.
+            let is_observed = self.is_live && self.path.starts_with("Pod.metadata.annotations.");
+            let impact = if is_observed && field.impact == Impact::Gap { Impact::Warn } else { field.impact };
+            self.report(IgnoredField::not_modelled(&truncate_for_message(&entry.key), impact, line));
         }
     }
 

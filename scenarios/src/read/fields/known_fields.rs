@@ -98,6 +98,7 @@ fn parse(text: &'static str) -> SortedMap<&'static str, FieldSet> {
             Some(("ignore", words)) => (Impact::Ignore, words),
             Some(("note", words)) => (Impact::Note, words),
             Some(("warn", words)) => (Impact::Warn, words),
+            Some(("gap", words)) => (Impact::Gap, words),
             _ => unreachable!("a line of known.txt starts with a class: {line}"),
         };
         for name in header.split(' ') {

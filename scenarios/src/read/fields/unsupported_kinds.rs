@@ -2,11 +2,20 @@
 
 use super::kind_of;
 use super::known_fields::{self};
+use crate::read::references::text_at;
+use crate::read::releases::is_live;
 use crate::tables::account::Fate;
 use crate::tables::diagnostics::{Diagnostics, IgnoredField, Impact};
 use crate::tables::tree::Line;
 use crate::text::problem::nearest;
 use crate::text::yaml::Node;
+use sim_eks::objects::{Diagnostic, DiagnosticKind, SettingGroup};
+
+/// The keys that describe pods, at any depth of a custom resource's `spec`.
+const KEYS_OF_PODS: [&str; 5] = ["containers", "container", "podTemplate", "replicas", "replicaCount"];
+/// Parts of the API groups whose resources use those keys for the pods of others, or for something outside the cluster.
+const GROUPS_WITHOUT_PODS: [&str; 6] =
+    ["kyverno.io", "gatekeeper.sh", "kubewarden.io", "crossplane.io", "upbound.io", "services.k8s.aws"];
 
 /// The name suffixes of custom resources that describe data, access or monitoring. Such a resource creates no
 /// long-running pods, and no request passes through it.
@@ -40,7 +49,7 @@ const PASSIVE_KIND_SUFFIXES: [&str; 26] = [
 ];
 
 /// Returns whether the name of a custom resource's kind shows that it describes data, access or monitoring.
-pub(crate) fn is_passive_kind(kind: &str) -> bool {
+fn is_passive_kind(kind: &str) -> bool {
     PASSIVE_KIND_SUFFIXES.iter().any(|ending| kind.ends_with(ending))
 }
 
@@ -58,7 +67,14 @@ fn impact_of_kind(object: &Node) -> Impact {
     let listed = known_fields::known_kinds().field(&group_and_kind(object)).map_or(Impact::Warn, |field| field.impact);
     let kind = kind_of(object).unwrap_or_default();
     let is_passive = api_group_of(object).contains('.') && is_passive_kind(kind);
-    if listed == Impact::Warn && is_passive { Impact::Note } else { listed }
+    match listed {
+        Impact::Warn if is_passive => Impact::Note,
+        // A VerticalPodAutoscaler only recommends in this mode, and the pods of a dump have the requests that it gave them.
+        Impact::Gap if text_at(object, "spec.updatePolicy.updateMode") == Some("Off") || is_live(object) => {
+            Impact::Warn
+        }
+        listed => listed,
+    }
 }
 
 /// Whether ignoring an object of this kind is unlikely to change whether a scenario passes.
@@ -79,19 +95,38 @@ pub(crate) fn report_unsupported_object(file: u32, object: &Node, diagnostics: &
     match impact_of_kind(object) {
         Impact::Ignore | Impact::Note => diagnostics.add_unmodelled(kind, line),
         impact => {
-            diagnostics.add_ignored_field(kind.to_owned(), IgnoredField::not_modelled(kind, impact, line));
             let text = |key| object.peek("metadata").and_then(|it| it.peek(key)?.text());
             let name = [text("namespace"), text("name")].into_iter().flatten().collect::<Vec<_>>().join("/");
-            let reason =
-                if has_containers(object) { "its pods are not in the input" } else { "its kind is not simulated" };
-            diagnostics.account.add(format!("{kind} {name}"), line, Fate::Unresolved, reason);
+            let (subject, has_pods) = (format!("{kind} {name}"), creates_pods(object, kind));
+            // A dump has the pods of its objects.
+            if has_pods && !is_live(object) {
+                diagnostics.warnings.push((line, missing_pods_warning(&subject)));
+            } else {
+                diagnostics.add_ignored_field(kind.to_owned(), IgnoredField::not_modelled(kind, impact, line));
+            }
+            let reason = if has_pods { "its pods are not in the input" } else { "its kind is not simulated" };
+            diagnostics.account.add(subject, line, Fate::Unresolved, reason);
         }
     }
 }
 
-fn has_containers(node: &Node) -> bool {
-    node.peek_items().iter().any(has_containers)
-        || node.peek_entries().iter().any(|entry| entry.key == "containers" || has_containers(&entry.node))
+/// Returns the warning about a custom resource, such as `FlinkDeployment shop/orders`, whose pods are not known.
+pub(crate) fn missing_pods_warning(subject: &str) -> Diagnostic {
+    let text = "its operator creates pods that are not in the input, so they are not simulated. Add the output of \
+        kubectl get pods -o yaml";
+    Diagnostic::new(DiagnosticKind::UnreadObject, "", subject, text).concerning(SettingGroup::Manifests)
+}
+
+fn creates_pods(object: &Node, kind: &str) -> bool {
+    let is_about_others = kind.ends_with("Policy")
+        || kind.ends_with("Template")
+        || GROUPS_WITHOUT_PODS.iter().any(|group| api_group_of(object).contains(group));
+    !is_about_others && object.peek("spec").is_some_and(describes_pods)
+}
+
+fn describes_pods(node: &Node) -> bool {
+    node.peek_items().iter().any(describes_pods)
+        || node.peek_entries().iter().any(|it| KEYS_OF_PODS.contains(&it.key.as_str()) || describes_pods(&it.node))
 }
 
 /// Rejects a built-in kind that is misspelled (`kind: deployment`) or in the wrong API group (`kind: Deployment` with

@@ -1,7 +1,7 @@
 //! Custom resources whose operators create pods.
 //!
 //! A cluster dump contains the pods that an operator has created, but plain manifests do not. For a few common
-//! operators, the missing pods are derived from the custom resource. Any other operator causes a warning.
+//! operators, the missing pods are derived from the custom resource. Any other operator leaves a gap, which prevents MET.
 //!
 //! # Known operators
 //!
@@ -31,13 +31,14 @@ use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, Wor
 use super::resources::{Resources, to_scenario_units};
 use super::selectors::Labels;
 use super::storage::Claim;
-use crate::read::fields::is_passive_kind;
+use crate::read::fields::{is_harmless_kind, missing_pods_warning};
 use crate::tables::account::Fate;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
+use crate::text::yaml::Node;
 use kafka_defaults::KafkaDefaults;
 use settings::OperatorSettings;
-use sim_eks::objects::{Defect, DefectKind, Diagnostic, DiagnosticKind, HOSTNAME_LABEL, SettingGroup, Severity};
+use sim_eks::objects::{Defect, DefectKind, Diagnostic, DiagnosticKind, HOSTNAME_LABEL, Severity};
 use sim_kernel::{SortedMap, SortedSet};
 
 /// The `spec` fields that suggest that the operator of a custom resource creates pods.
@@ -122,7 +123,7 @@ impl OperatorResources {
             _ if API_GROUPS_WITHOUT_PODS.iter().any(|other| group.ends_with(other)) => {
                 return false;
             }
-            _ if is_passive_kind(kind) => return false,
+            _ if is_harmless_kind(object.node) => return false,
             _ if FIELDS_IMPLYING_PODS.iter().any(|field| spec.node.peek(field).is_some()) => None,
             _ => return false,
         };
@@ -172,12 +173,11 @@ impl OperatorResources {
                 continue;
             }
             let Some(derived) = derived else {
-                let text = "its operator creates pods that are not in the input, so they are not simulated; add the output \
-                     of kubectl get pods -o yaml";
-                let missing = Diagnostic::new(DiagnosticKind::MissingInput, "", object_name, text);
+                let mut missing = missing_pods_warning(&object_name);
                 // A dump of the namespace has its pods under another owner, or they have ended.
-                let is_dumped = self.referenced_owners.iter().any(|owner| owner.0 == namespace);
-                let missing = if is_dumped { missing } else { missing.concerning(SettingGroup::Manifests) };
+                if self.referenced_owners.iter().any(|owner| owner.0 == namespace) {
+                    missing = Diagnostic { kind: DiagnosticKind::MissingInput, settings: Vec::new(), ..missing };
+                }
                 notes.warnings.push((line, missing));
                 continue;
             };
@@ -202,6 +202,14 @@ impl OperatorResources {
         }
         self.settings.apply(registry);
     }
+}
+
+/// Returns whether `object` is a custom resource whose operator creates pods that cannot be derived from it.
+pub(crate) fn has_unknown_pods(object: &Node) -> bool {
+    let (copy, mut operators) = (object.clone(), OperatorResources::default());
+    let object = FieldCursor::new(1, &copy);
+    operators.import_object(object.text("kind").unwrap_or_default(), "default", "", object);
+    operators.resources.values().any(|it| it.stateful_sets.is_none())
 }
 
 /// Derives StatefulSets from one custom resource. Each is returned as name, replicas and pod template.

@@ -240,11 +240,17 @@ fn read_scheduling_gates_and_scheduler(spec: FieldCursor<'_>, table: &mut Table,
         );
     }
     if let Some(name) = spec.get("schedulerName").filter(|name| !SIMULATED_SCHEDULERS.contains(&name.node.text())) {
-        remarks.add_unmodelled_with_impact(Impact::Warn, "Pod.spec.schedulerName", name.line());
+        remarks.add_unmodelled_with_impact(Impact::Gap, "Pod.spec.schedulerName", name.line());
     }
     if let Some(claims) = spec.get("resourceClaims").filter(|claims| !claims.is_empty()) {
         claims.mark_all_read();
-        remarks.add_unmodelled_with_impact(Impact::Warn, "Pod.spec.resourceClaims", claims.line());
+        remarks.add_unmodelled_with_impact(Impact::Gap, "Pod.spec.resourceClaims", claims.line());
+    }
+    // Only the gates of the AWS Load Balancer Controller are simulated.
+    let is_unknown =
+        |gate: &FieldCursor<'_>| gate.text("conditionType").is_some_and(|it| !it.starts_with("target-health."));
+    if let Some(gate) = spec.items("readinessGates").find(is_unknown) {
+        remarks.add_unmodelled_with_impact(Impact::Gap, "Pod.spec.readinessGates", gate.line());
     }
 }
 

@@ -294,7 +294,7 @@ impl TrafficImporter {
         for (list, tables) in &mut tables.scenario_lists {
             for table in tables.drain(tables.len().min(TABLES_PER_LIST_MAX)..) {
                 diagnostics.add_unmodelled_with_impact(
-                    Impact::Warn,
+                    Impact::Gap,
                     format!("{list} beyond the first {TABLES_PER_LIST_MAX}"),
                     table.line(),
                 );
@@ -356,14 +356,14 @@ impl Service {
         let mut remarks = BufferedDiagnostics::new(display_name("Service", namespace, name));
         let headless_line =
             object.at("spec.clusterIP").filter(|ip| ip.node.text() == Some("None")).map(FieldCursor::line);
-        for (path, value) in [
-            ("spec.sessionAffinity", "ClientIP"),
-            ("spec.internalTrafficPolicy", "Local"),
-            ("spec.publishNotReadyAddresses", "true"),
+        for (path, value, impact) in [
+            ("spec.sessionAffinity", "ClientIP", Impact::Warn),
+            ("spec.internalTrafficPolicy", "Local", Impact::Warn),
+            ("spec.publishNotReadyAddresses", "true", Impact::Gap),
         ] {
             if let Some(part) = object.at(path).filter(|part| part.node.text() == Some(value)) {
                 // On a headless Service, these fields only affect how the pods find each other.
-                let impact = if headless_line.is_some() { Impact::Note } else { Impact::Warn };
+                let impact = if headless_line.is_some() { Impact::Note } else { impact };
                 remarks.add_unmodelled_with_impact(impact, format!("Service.{path}: {value}"), part.line());
             }
         }

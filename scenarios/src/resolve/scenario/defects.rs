@@ -7,13 +7,13 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::import_notes::{read_settings, write_settings};
 use crate::tables::set_overrides::KeyOverride;
 use crate::tables::table_builder::Table;
-use crate::tables::tree::Line;
+use crate::tables::tree::{Item, Line, Node};
 use sim_eks::Model;
 use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Diagnostic, DiagnosticKind, SettingGroup, Severity};
 use sim_eks::plan::Change;
 use sim_eks::preflight::PoolSettings;
 use sim_eks::quantity::show_duration;
-use sim_eks::spec::{ServiceGraph, Spec};
+use sim_eks::spec::{NoteTopic, ServiceGraph, Spec};
 use sim_kernel::{CompactSort, SortedMap, SortedSet};
 
 /// The fewest harmed requests in a window whose fraction says anything. The value is an assumption.
@@ -167,12 +167,25 @@ fn adds_nodes(overrides: &[KeyOverride], model: &Model) -> bool {
 }
 
 /// Writes the released notes and defects from the diagnostics, and marks the defects that the team accepts.
-pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
+/// What the `user_tables` accept holds in every scenario, also in one that does not take their limits.
+pub(super) fn write_from_diagnostics(file: &Fields, user_tables: Option<&Item>, model: &mut Model) {
     let mut unknown = Vec::new();
     for gap in model.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::UnknownSetting) {
         unknown.extend(if gap.settings.is_empty() { &[SettingGroup::Topology][..] } else { &gap.settings });
     }
-    model.diagnostics.iter_mut().for_each(|it| doubt_if_unknown(it, &unknown));
+    let accepted = file.table("service_limits").and_then(|limits| limits.leaves("accepted"));
+    let mut accepted: SortedMap<String, &String> =
+        accepted.into_iter().flatten().map(|entry| (entry.path.clone(), &entry.text)).collect();
+    let of_user = user_tables.and_then(|tables| tables.get("service_limits")?.get("accepted"));
+    for entry in of_user.map_or(&[][..], Item::entries) {
+        if let Node::Text(reason) = &entry.item.node {
+            accepted.entry(entry.key.clone()).or_insert(reason);
+        }
+    }
+    for diagnostic in &mut model.diagnostics {
+        doubt_if_unknown(diagnostic, &unknown);
+        accept_unread_release(diagnostic, &accepted);
+    }
     model.plan.notes = model.diagnostics.iter().map(|it| model.objects.note_kinds.add(it)).collect();
     let policies = model.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::NetworkPolicy);
     model.objects.network_policies = policies.flat_map(Diagnostic::each).map(|it| it.object.clone()).collect();
@@ -183,9 +196,6 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
             defect.severity = Severity::Named;
         }
     }
-    let accepted = file.table("service_limits").and_then(|limits| limits.leaves("accepted"));
-    let accepted: SortedMap<String, &String> =
-        accepted.into_iter().flatten().map(|entry| (entry.path.clone(), &entry.text)).collect();
     for defect in &mut defects {
         let restarts = KINDS_OF_RESTARTS.into_iter().filter(|_| REASONS_OF_RESTARTS.contains(&defect.reason.as_str()));
         let restarts = restarts.filter(|_| defect.kind == DefectKind::NotReady);
@@ -197,6 +207,20 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
     defects.compact_sort_by_cached_key(|it| (it.severity, it.kind, it.object.clone(), it.text.clone()));
     defects.dedup();
     model.objects.defects = defects;
+}
+
+/// Turns an accepted release into unread pods like any others, whose defect then has the accepted name.
+fn accept_unread_release(diagnostic: &mut Diagnostic, accepted: &SortedMap<String, &String>) {
+    if diagnostic.kind != DiagnosticKind::Unrendered {
+        return;
+    }
+    let note = diagnostic.to_note();
+    if let NoteTopic::Unrendered(kind, name) = NoteTopic::new(diagnostic.kind, &note)
+        && Defect::name_of_unread_release(kind, name).is_some_and(|it| accepted.contains_key(&it))
+    {
+        *diagnostic = Diagnostic::new(DiagnosticKind::UnreadObject, &note.place, format!("{kind} {name}"), &note.text)
+            .concerning(SettingGroup::Manifests);
+    }
 }
 
 /// A route, rule, subnet or add-on that seems to be missing may be among the settings that are not known.

@@ -158,11 +158,6 @@ impl Diagnostic {
         Diagnostic { settings: vec![group], ..self }
     }
 
-    /// Returns whether this is about pods that exist, and that the input does not describe.
-    pub fn is_of_missing_pods(&self) -> bool {
-        self.kind == DiagnosticKind::MissingInput && self.settings.contains(&SettingGroup::Manifests)
-    }
-
     /// Makes this the summary of the same text about each of `objects`.
     #[must_use]
     pub fn about_each(self, objects: impl IntoIterator<Item = impl Into<String>>) -> Self {
@@ -203,6 +198,13 @@ impl Diagnostic {
 }
 
 impl Defect {
+    /// Returns the name by which a team accepts a release that was not read. A chart or a kustomization has none: it
+    /// is in the repository, so only a tool is missing or has failed, and the next change could hide behind that.
+    pub fn name_of_unread_release(kind: &str, name: &str) -> Option<String> {
+        let gap = Defect::new(DefectKind::NotJudged, format!("{kind}/{name}").replace(' ', "/"), Severity::Open, "");
+        (!matches!(kind, "chart" | "kustomization")).then(|| gap.name())
+    }
+
     /// Returns whether this was written from a diagnostic.
     pub fn is_of_diagnostic(&self) -> bool {
         matches!(self.kind, DefectKind::CannotWork | DefectKind::NotJudged)

@@ -68,7 +68,7 @@ impl ChosenSize<'_> {
             }
             _ if !self.is_safe() => entries.push(no_change("until that problem is solved")),
             [] if !search.completeness.is_complete() => {
-                entries.push(no_change("because a smaller size can be judged only with all workloads"))
+                entries.push(no_change("because a smaller size can be judged only with all workloads, read in full"))
             }
             [] => entries.push(
                 Label::Change

@@ -81,6 +81,8 @@ kinds! {
     UnsimulatedHarm("unsimulated-harm", Unjudged)
     /// Workloads or paths of the input are left out of the simulation.
     UnreadObject("unread-object", Unjudged)
+    /// A setting is not modeled, and affects where pods run, or when they become Ready or stop.
+    UnsimulatedField("unsimulated-field", Unjudged)
     /// An allow list must hold an address that no file gives.
     UnknownAddress("unknown-address", Unjudged)
     /// A file or directory has input, and was not read.
@@ -179,7 +181,7 @@ kinds! {
     SkippedFile("skipped-file", Note)
     /// A scenario in a directory was not read.
     SkippedScenario("skipped-scenario", Note)
-    /// A field or kind that can change the result is not modeled.
+    /// Any other field or kind that can change the result is not modeled, or a field is unknown to the API too.
     UnreadField("unread-field", Note)
     /// A warning in a file that does not give its kind.
     Stored("stored", Note)
