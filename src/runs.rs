@@ -6,6 +6,7 @@
 //! | `run_loop` | runs a model and its variants, and builds their report |
 //! | `runner` | the thread pool on which a study runs many models |
 //! | `trial` | the runs of one model in each zone, and their results |
+//! | `placement`, `exposure` | placements that are drawn without simulating them, and those that expose a service |
 //! | `prepared_cluster` | the facts of a cluster that are only assumed |
 //! | `run_source` | single runs, simulated or taken from the store, with their diagnosis |
 //! | `store`, `shard` | finished runs, and the split of a study across processes |
@@ -13,7 +14,9 @@
 //!
 //! Entry points: [`study_model`] for a report; [`Runner`] and [`trial::Task`] for a study.
 
+pub(crate) mod exposure;
 mod options;
+pub(crate) mod placement;
 pub(crate) mod prepared_cluster;
 pub(crate) mod replays;
 mod run_loop;

@@ -2,7 +2,7 @@
 
 use super::{StoppingRule, Store};
 use crate::PROGRAM;
-use sim_eks::Plan;
+use sim_eks::Model;
 use std::sync::atomic::AtomicBool;
 
 /// The options for running a plan's replications: seed, stopping rule, threads, progress reporting and cancellation.
@@ -37,7 +37,7 @@ impl Default for RunOptions<'_> {
 impl RunOptions<'_> {
     /// Returns the number of threads to use for `plan`. This is the thread limit, or the size of the first batch of
     /// replications if that is smaller.
-    pub(crate) fn thread_count_for(&self, plan: &Plan) -> usize {
+    pub(crate) fn thread_count_for(&self, plan: &Model) -> usize {
         let first = self.runs.interim_analyses(plan).iter().next().map_or(1, |analysis| analysis.runs);
         self.max_threads().min(first as usize)
     }

@@ -3,7 +3,8 @@
 
 use super::run_source::RunSource;
 use super::trial::{
-    self, MIN_RUNS_PER_ZONE, MultipleTestCorrection, RunContext, SamplingPolicy, Trial, ZoneResults, ZoneSamplers,
+    self, DrawnPlacements, MIN_RUNS_PER_ZONE, MultipleTestCorrection, RunContext, SamplingPolicy, Trial, ZoneResults,
+    ZoneSamplers,
 };
 use super::{RunOptions, replays};
 use crate::PROGRAM;
@@ -86,8 +87,12 @@ fn run_study(
         keeps_case_details: true,
         judges_all_by_placement: false,
     };
-    let mut zone_trials: Vec<ZoneSamplers<'_>> =
-        sources.iter().map(|zones| ZoneSamplers::new(zones, analyses.clone(), rules)).collect();
+    let drawn =
+        sources.iter().map(|zones| DrawnPlacements::new(zones, &analyses, study)).collect::<Result<Vec<_>, _>>()?;
+    let mut zone_trials = Vec::new();
+    for (zones, drawn) in sources.iter().zip(&drawn) {
+        zone_trials.push(ZoneSamplers::new(zones, drawn.as_ref(), analyses.clone(), rules));
+    }
     let mut finished_runs = 0;
     for analysis in &analyses {
         let model_count = if finished_runs == 0 { sources.iter().map(Vec::len).sum() } else { zone_trials.len() };
@@ -122,22 +127,33 @@ fn run_study(
         }
     }
     let mut trials: Vec<Trial> = zone_trials.into_iter().map(ZoneSamplers::into_trial).collect();
-    let worse_quiet_hour = |model: &Arc<Model>, trial: &Trial| {
-        let task = trial::Task { metric_collection: model.collection, ..trial::Task::new(model, study) };
-        task.worse_quiet_hour(trial, study, study.thread_count_for(model))
-    };
+    let task =
+        |model: &Arc<Model>| trial::Task { metric_collection: model.collection, ..trial::Task::new(model, study) };
+    let (threads, later) =
+        (study.thread_count_for(&model), Previews { on_first_runs: None, on_verdict, before_replays });
     // The report and its replays need the runs of the model that they show.
-    if worse_quiet_hour(&model, &trials[0])?.is_some()
+    if let Some(worse) = task(&model).worse_node(&trials[0], study, threads)? {
+        return run_study(
+            trial::with_node_of(&model, worse.model.objects.workload_on_worst_node),
+            study,
+            purpose,
+            later,
+        );
+    }
+    if task(&model).worse_quiet_hour(&trials[0], study, threads)?.is_some()
         && let Some(quiet) = scenarios::quiet_hour::in_quiet_hour(&model)
     {
-        let mut report =
-            run_study(quiet, study, purpose, Previews { on_first_runs: None, on_verdict, before_replays })?;
+        let mut report = run_study(quiet, study, purpose, later)?;
         trial::keep_monthly_cost(&mut report.document.findings, &trials[0].findings);
         return Ok(report);
     }
     let replays = has_replays.then(|| replays::plan_replays(&model, &sources, &trials));
     for (variant, trial) in variants.iter().zip(&mut trials[1..]) {
-        if let Some(quiet) = worse_quiet_hour(variant, trial)? {
+        let (task, threads) = (task(variant), study.thread_count_for(variant));
+        if let Some(worse) = task.worse_node(trial, study, threads)? {
+            *trial = worse;
+        }
+        if let Some(quiet) = task.worse_quiet_hour(trial, study, threads)? {
             *trial = quiet;
         }
     }

@@ -11,6 +11,7 @@
 //! a target above zero on `cpu.starved` or `cpu.saturated`, 18 runs with zero suffice if `cpu.node.peak` is at most
 //! 75 % in all of them. That margin is assumed.
 
+use reports::diagnosis::verdict::limits::is_limit;
 use sim_eks::objects::Defect;
 use sim_eks::plan::WorkloadClient;
 use sim_eks::spec::Spec;
@@ -28,7 +29,8 @@ pub enum StoppingRule {
     /// rounded up to cover each placement equally often.
     ///
     /// The default limit is [`StoppingRule::TIMES`] times the plan's `replications`. A plan without objectives runs
-    /// exactly its `replications`. So does a very large plan, unless `limit` is given. Without `limit`, a plan with
+    /// exactly its `replications`. Without `limit`, so does a plan with only service limits and no fault or change, and a
+    /// very large plan with several `replications`. Any other very large plan gets 6 to 18. Without `limit`, a plan with
     /// millions of requests stops at its first missed objective.
     UntilDecided {
         /// The maximum number of replications; `None` for the default.
@@ -54,15 +56,16 @@ impl Default for StoppingRule {
 impl StoppingRule {
     /// The minimum number of replications before the verdict on an objective is first evaluated.
     pub const FIRST: u32 = 18;
+    /// The first batch of a large scenario that states no `replications`. It is the fewest that give an interval.
+    const FIRST_IF_EXPENSIVE: u32 = 6;
     /// The default maximum number of replications, as a multiple of the plan's `replications`.
     pub const TIMES: u32 = 8;
     /// The default maximum number of replications for [`StoppingRule::UntilPrecise`].
     const UNTIL_PRECISE_RUNS_MAX: u32 = 576;
     /// The thresholds for a large cluster, as `[nodes, pods]`. A cluster is large if it reaches either one. One run of
-    /// a large cluster takes seconds to minutes, so by default it gets only the replications that its plan specifies.
+    /// a large cluster takes seconds to minutes, so by default it gets fewer replications.
     const LARGE_CLUSTER_THRESHOLDS: [u32; 2] = [500, 10_000];
-    /// The minimum number of application and API requests per run that makes a scenario large. A large scenario gets no
-    /// extra replications by default.
+    /// The minimum number of application and API requests per run that makes a scenario large.
     const LARGE_REQUEST_COUNT: f64 = 1e7;
     /// The number of such requests from which a miss ends the runs, although other objectives are still inconclusive.
     /// The value is an assumption.
@@ -88,7 +91,8 @@ impl StoppingRule {
     }
 
     /// Returns the interim analyses for `plan`: the replication counts after which the verdict is evaluated.
-    pub(crate) fn interim_analyses(self, plan: &Plan) -> AnalysisSchedule {
+    pub(crate) fn interim_analyses(self, plan: &Model) -> AnalysisSchedule {
+        let has_steps = Spec::of(plan).steps().next().is_some();
         let cycle_length = Run::round_of(plan).max(1);
         let round_up = |runs: u32| runs.div_ceil(cycle_length).saturating_mul(cycle_length);
         let first = round_up(plan.replications.max(Self::FIRST));
@@ -103,9 +107,16 @@ impl StoppingRule {
             }
             StoppingRule::UntilDecided { .. } if !has_objectives(plan) => AnalysisSchedule::once(plan.replications),
             StoppingRule::UntilDecided { limit: Some(limit) } => up_to(limit, first),
-            StoppingRule::UntilDecided { limit: None } if is_expensive_to_simulate(plan) => {
+            StoppingRule::UntilDecided { limit: None }
+                if !has_steps && plan.objectives.iter().all(is_limit) && plan.variants.is_empty() =>
+            {
                 AnalysisSchedule::once(plan.replications)
             }
+            StoppingRule::UntilDecided { limit: None } if is_expensive_to_simulate(plan) => match plan.replications {
+                1 if has_steps => AnalysisSchedule::up_to(Self::FIRST, Self::FIRST_IF_EXPENSIVE),
+                1 => AnalysisSchedule::once(Self::FIRST_IF_EXPENSIVE),
+                stated => AnalysisSchedule::once(stated),
+            },
             StoppingRule::UntilDecided { limit: None } => up_to(default_max_replications(plan).max(first), first),
         }
     }
@@ -123,11 +134,13 @@ fn has_objectives(plan: &Plan) -> bool {
 }
 
 pub(crate) fn is_expensive_to_simulate(plan: &Plan) -> bool {
+    is_large_cluster(plan) || requests_per_run(plan) >= StoppingRule::LARGE_REQUEST_COUNT
+}
+
+pub(super) fn is_large_cluster(plan: &Plan) -> bool {
     let pods: u64 = plan.deployments.iter().map(|deployment| u64::from(deployment.replicas)).sum();
     let [nodes_max, pods_max] = StoppingRule::LARGE_CLUSTER_THRESHOLDS;
-    plan.cluster.nodes() >= nodes_max
-        || pods >= u64::from(pods_max)
-        || requests_per_run(plan) >= StoppingRule::LARGE_REQUEST_COUNT
+    plan.cluster.nodes() >= nodes_max || pods >= u64::from(pods_max)
 }
 
 /// Estimates the requests of the application traffic and of the API clients in the cluster.

@@ -6,22 +6,27 @@
 //! The module `zones` decides which zones need more runs, `comparison` decides which of two zones does worse, and
 //! `sampler` performs the runs for one zone. `placements` judges limits and times lost, which take the worst zone of each
 //! replication instead. `outcomes` is the table from which every study reads what happened to each service. `quiet_hour`
-//! repeats an incident with the fewest pods that the HPAs leave.
+//! repeats an incident with the fewest pods that the HPAs leave, and `worst_node` with other nodes. `drawn` chooses the
+//! placements that expose a service, and weights them by their chance.
 
 mod comparison;
+mod drawn;
 mod failure_limit;
 mod outcomes;
 mod placements;
 mod quiet_hour;
 mod sampler;
+mod worst_node;
 mod zones;
 
+pub(crate) use drawn::DrawnPlacements;
 pub(crate) use failure_limit::{FailureLimit, replications_that_miss};
 pub(crate) use outcomes::{
     ImpairedTime, Outage, Outcomes, ReportedOutages, RunOutcomes, ServiceOutcome, ZoneOutcomes, outages_by_root,
 };
 pub(crate) use quiet_hour::keep_monthly_cost;
 pub(crate) use sampler::RunContext;
+pub(crate) use worst_node::with_node_of;
 pub(crate) use zones::{MIN_RUNS_PER_ZONE, SamplingPolicy, ZoneSamplers};
 
 use crate::runs::prepared_cluster::PreparedCluster;
@@ -31,6 +36,7 @@ use reports::RunWarning;
 use reports::diagnosis::Diagnosis;
 use reports::diagnosis::blast_radius::BlastRadius;
 use reports::diagnosis::judge::{Blame, Evidence, Judged, judge};
+use reports::diagnosis::verdict::limits::is_limit;
 use sim_eks::record::{DetailedRecord, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model, Plan};
@@ -262,6 +268,8 @@ pub(crate) struct Task {
     pub keeps_case_details: bool,
     /// Whether every objective takes the worst zone of each placement, and not only those on downtime and failed requests.
     pub judges_all_by_placement: bool,
+    /// Whether the runs include the exposed placements and the worst node. Otherwise they are a random sample.
+    pub draws_placements: bool,
 }
 
 /// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if those checks
@@ -276,6 +284,7 @@ impl Task {
     pub fn new(plan: &Arc<Model>, options: &RunOptions<'_>) -> Task {
         let collection = match &plan.objectives[..] {
             [] => Collection::Metrics, // without objectives, the report diagnoses the faults' effects on any metric
+            objectives if Spec::of(plan).is_own_scenario() && objectives.iter().all(is_limit) => Collection::Metrics,
             // The latencies show whether the API was overloaded before the first step.
             _ if !plan.workloads.is_empty() && Spec::of(plan).steps().next().is_some() => Collection::Metrics,
             objectives => Collection::for_metrics(objectives.iter().map(|objective| objective.measure.as_str())),
@@ -291,6 +300,7 @@ impl Task {
             metric_collection: collection,
             keeps_case_details: true,
             judges_all_by_placement: false,
+            draws_placements: true,
         }
     }
 
@@ -303,13 +313,20 @@ impl Task {
         Task { keeps_case_details: false, ..self }
     }
 
+    /// Makes the task measure the first `runs` replications.
     pub fn with_exact_runs(self, runs: u32) -> Task {
+        Task { stopping_rule: StoppingRule::Exactly(runs), draws_placements: false, ..self }
+    }
+
+    /// Makes the task give its verdict after exactly `runs` replications.
+    pub fn with_verdict_after(self, runs: u32) -> Task {
         Task { stopping_rule: StoppingRule::Exactly(runs), ..self }
     }
 
     /// Limits the task to its first batch of runs.
     pub fn first_batch_only(self) -> Task {
-        Task { stopping_rule: StoppingRule::Exactly(self.first_batch_size()), ..self }
+        let runs = self.first_batch_size();
+        self.with_verdict_after(runs)
     }
 
     /// Enables the early checks for a clearly missed objective. Has no effect if the user has requested an exact number
@@ -333,9 +350,16 @@ impl Task {
     }
 
     fn run_at_own_load(&self, options: &RunOptions<'_>, threads: usize) -> Result<Trial, StudyError> {
+        let trial = self.run_as_planned(options, threads)?;
+        Ok(self.worse_node(&trial, options, threads)?.unwrap_or(trial))
+    }
+
+    fn run_as_planned(&self, options: &RunOptions<'_>, threads: usize) -> Result<Trial, StudyError> {
         let sources = RunSource::one_per_zone(&self.plan, self.seed, self.metric_collection, options);
         let executor = RunContext::new(options, threads);
-        let mut zones = self.samplers(&sources);
+        let analyses = Vec::from_iter(self.stopping_rule.interim_analyses(&self.plan).iter());
+        let drawn = if self.draws_placements { DrawnPlacements::new(&sources, &analyses, options)? } else { None };
+        let mut zones = self.samplers(&sources, drawn.as_ref());
         for runs in EARLY_CHECK_RUN_COUNTS.into_iter().filter(|runs| *runs < self.first_batch_size()) {
             let error_probability = EARLY_CHECK_ERROR_PROBABILITY / f64::from(self.tests_for_a_miss());
             if self.checks_for_early_miss && zones.screen_for_missed_objectives(runs, error_probability, &executor)? {
@@ -361,7 +385,7 @@ impl Task {
     pub fn run_each_zone(&self, options: &RunOptions<'_>, threads: usize) -> Result<Vec<Trial>, StudyError> {
         let sources = RunSource::one_per_zone(&self.plan, self.seed, self.metric_collection, options);
         let context = RunContext::new(options, threads);
-        let mut zones = self.samplers(&sources);
+        let mut zones = self.samplers(&sources, None);
         zones.run_all_zones(self.first_batch_size(), &context)?;
         zones.into_single_zones().map(|mut zone| zone.run_next_batch(&context).map(|()| zone.into_trial())).collect()
     }
@@ -373,7 +397,7 @@ impl Task {
             .saturating_mul(reports::diagnosis::verdict::limits::test_count(&self.plan.objectives) as u32)
     }
 
-    fn samplers<'a>(&self, sources: &'a [RunSource<'a>]) -> ZoneSamplers<'a> {
+    fn samplers<'a>(&self, sources: &'a [RunSource<'a>], drawn: Option<&'a DrawnPlacements<'a>>) -> ZoneSamplers<'a> {
         let missed_error_divisor = self.tests_for_a_miss().saturating_mul(1 + u32::from(self.checks_for_early_miss));
         let policy = SamplingPolicy {
             stopping_rule: self.stopping_rule,
@@ -383,7 +407,7 @@ impl Task {
             judges_all_by_placement: self.judges_all_by_placement,
         };
         let analyses = self.stopping_rule.interim_analyses(&self.plan).iter().collect();
-        let mut zones = ZoneSamplers::new(sources, analyses, policy);
+        let mut zones = ZoneSamplers::new(sources, drawn, analyses, policy);
         zones.adopt_decisions(&self.known_decisions);
         zones
     }

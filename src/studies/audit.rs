@@ -10,8 +10,8 @@
 //! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run,
-//! and `findings` reduces the runs to findings. `dropped_requests`, `lost_data` and `lesser_harm` add those that do
-//! not decide, `margins` those that are measured, and `defects` those that the input shows. `weaknesses` groups them and ranks them by `audience`, `fixes` derives the edits for what is `editable`, `confirmation` runs them, and `fix_effect`
+//! and `findings` reduces the runs to findings. `run_targets` adds what `ekssim run` judges besides the limits,
+//! `lost_data` the stores without a volume, `dropped_requests` and `lesser_harm` the findings that do not decide, `margins` those that are measured, and `defects` those that the input shows. `weaknesses` groups them and ranks them by `audience`, `fixes` derives the edits for what is `editable`, `confirmation` runs them, and `fix_effect`
 //! judges those. `well_built_service` stands in for a missing application. `location`, `wording`, `table` and `result` write the output. `progress` reports the phases.
 
 mod answer;
@@ -37,6 +37,7 @@ mod outage_table;
 mod progress;
 mod report;
 mod result;
+mod run_targets;
 mod schedule;
 mod spread_decay;
 mod survey;
@@ -49,9 +50,10 @@ use super::shared::observer::{Observer, Phase};
 pub use report::AuditWeakness;
 
 use super::shared::Source;
-use super::shared::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
+use super::shared::cluster_incidents::{SCENARIO, drawer_of};
 use super::shared::fixes::Recommendation;
 use super::{StudyDefinition, StudyResult};
+use crate::runs::placement::InstancesInUse;
 use crate::runs::trial::Task;
 use crate::runs::{PlannedRuns, Runner};
 use crate::{RunOptions, StoppingRule};
@@ -246,7 +248,7 @@ impl<'a> Audit<'a> {
     }
 }
 
-/// Returns the number of placements that an audit starts with.
+/// Returns the number of placements in which an audit simulates every incident that needs it.
 fn placement_count(options: &RunOptions<'_>) -> u32 {
     match options.runs {
         StoppingRule::Exactly(count) => count,
@@ -257,7 +259,10 @@ fn placement_count(options: &RunOptions<'_>) -> u32 {
 impl StudyDefinition for Audit<'_> {
     /// Returns the first runs of each incident and pair. The other runs depend on the placements and on the findings.
     fn work(&self, options: &RunOptions<'_>) -> PlannedRuns {
-        let draw = |runner| draw_placements(&self.cluster.model, placement_count(options), &runner);
+        let draw = |runner| {
+            let drawer = drawer_of(&self.cluster.model, options.seed)?;
+            drawer.draw_all(0..drawer.first_count.max(placement_count(options)), &runner)
+        };
         // If the placements cannot be drawn, the runs fail in the same way and report it.
         let placements = if self.is_exhaustive { None } else { Runner::new(options).and_then(draw).ok() };
         let in_use = placements.as_deref().map(InstancesInUse::of);

@@ -342,8 +342,10 @@ fn screening_task(plan: &Arc<Model>, study: &RunOptions<'_>) -> Task {
         .with_exact_runs(SCREENING_RUNS.min(full_replications_task(plan, study).first_batch_size()))
 }
 
-/// Creates a task that runs the faults only in the zone that the scenario names. By default a study tries every zone
-/// and reports the worst, but a drill affects one particular zone.
+/// Creates a task that runs the faults only in the zone that the scenario names, and on a random node. By default a
+/// study reports the worst zone and node, but a drill affects one particular zone, and whichever node its tool draws.
 fn single_zone_task(plan: &Arc<Model>, study: &RunOptions<'_>) -> Task {
-    Task::new(&Arc::new(Model::clone(plan).in_this_zone()), study).with_all_metrics()
+    let mut model = Model::clone(plan).in_this_zone();
+    model.objects.worst_node_faults.clear();
+    Task::new(&Arc::new(model), study).with_all_metrics()
 }

@@ -227,7 +227,7 @@ objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '
         "use a less strict PodDisruptionBudget for default/front (maxUnavailable 1)",
         "{text}"
     );
-    assert!(text.contains("instead of never. Newly missed: replica availability"), "{text}");
+    assert!(text.contains("always. Newly missed: replica availability"), "{text}");
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn service(name: &str, selector: Value) -> Value {
 
 fn scenario_dir(steps: &str, objects: &[Value]) -> TestDir {
     let dir = TestDir::new();
-    dir.write("s.toml", &format!("{CLUSTER}{steps}"));
+    dir.write("s.toml", &format!("service_limits = false\n{CLUSTER}{steps}"));
     dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
     dir
 }
@@ -245,7 +245,7 @@ fn rare_outage_in_one_zone_makes_the_verdict_inconclusive() {
         cluster = { region = 'eu-west-1', zones = ['a', 'b'], node_groups = [
             { name = 'a', zones = ['a'], desired = 1 }, { name = 'b', zones = ['b'], desired = 4 }] }
         deployments = [{ name = 'cart', replicas = 1, node_selector = { 'topology.kubernetes.io/zone' = 'eu-west-1b' } }]
-        faults = [{ kind = 'node.terminate', zone = 'every', count = 1, at = '10s' }]
+        faults = [{ kind = 'node.terminate', zone = 'every', share = '25%', at = '10s' }]
         objectives = { 'workload.cart.downtime' = '<= 2s' }";
     dir.write("s.toml", scenario);
     for seed in [1, 2] {

@@ -4,6 +4,7 @@ use crate::support::TestDir;
 use serde_json::Value;
 
 const WEB: &str = r#"
+service_limits = false
 duration = "8m"
 cluster.node_groups = [{ name = "main", instance_type = "m5.xlarge", desired = 3 }]
 deployments = [{ name = "web", replicas = 3, workers = 8, service_time = "50ms", spread_zones = true }]
@@ -49,6 +50,7 @@ faults = [{ kind = "zone.power_loss", zone = "a", at = "3m" }, { kind = "registr
 "#;
 
 const ETCD_FLAPS: &str = r#"
+service_limits = false
 duration = "16m"
 cluster.node_groups = [{ name = "main", instance_type = "m5.xlarge", desired = 9 }]
 deployments = [{ name = "web", replicas = 6, cpu = "1", workers = 2, service_time = "400ms", cpu_per_request = "200ms", hpa_min = 6, hpa_max = 24, hpa_target = "60%" }]

@@ -135,7 +135,7 @@ fn lost_control_plane_is_no_failover() {
         ["a", "b", "c"].map(|zone| format!("{{ kind = 'apiserver.member_loss', zone = '{zone}', at = '2m' }}"));
     let parameters = "parameters = { api_server.count = 3, control_plane.repair = false }";
     let (screen, _) = run(&format!("duration = '8m'\n{NODES}{parameters}\nfaults = [{}]", faults.join(", ")));
-    assert!(screen.contains("control plane is down"), "{screen}");
+    assert!(screen.starts_with("OPEN") && screen.contains("control plane is down"), "{screen}");
 }
 
 #[test]
@@ -148,12 +148,12 @@ fn headline_without_objectives_is_the_worst_harm() {
         )
     };
     let (screen, _) = run(&scenario("{ kind = 'etcd.fill', per_second = 5, object_bytes = 1000000, at = '2m' }"));
-    assert!(screen.starts_with("Requests to the Kubernetes API from "), "{screen}");
+    assert!(screen.starts_with("OPEN API requests from "), "{screen}");
     assert!(screen.contains("The etcd database refuses writes"), "{screen}");
     let errors = scenario("{ kind = 'deployment.impair', deployment = 'web', errors = '40%', at = '2m' }");
     let (screen, _) = run(&format!("{errors}\nload_balancers = [{{ name = 'web' }}]"));
-    assert!(screen.starts_with("Some requests to default/web fail"), "{screen}");
-    assert!(run(&scenario("")).0.starts_with("Scaling out takes"));
+    assert!(screen.starts_with("MISSED Some requests to default/web fail"), "{screen}");
+    assert!(run(&scenario("")).0.starts_with("MET Scaling out takes"));
 }
 
 #[test]
@@ -180,7 +180,7 @@ fn single_nat_gateway_that_passes_by_accident_says_so_and_is_not_recommended() {
 fn replays_of_public_incidents_name_the_reported_cause() {
     for (name, words) in [
         ("agent-relist", "LISTs of all pods that kindling sends from every node exhaust the memory"),
-        ("autoscaler-preempted", "preemption"),
+        ("autoscaler-preempted", "are preempted"),
         ("control-plane-dns", "control plane is down"),
         ("drift-redis", "replacement of drifted nodes"),
         ("etcd-ebs", "slow disk"),

@@ -28,7 +28,7 @@ fn assert_contains_all(text: &str, parts: &[&str]) {
 /// meets the objective with the advised settings.
 fn assert_diagnosed_and_fixed(name: &str, reason: &str, remedy: &str) {
     let dir = TestDir::new();
-    let (_, advice) = run_for_headline(&dir, &format!("advise {} --replications 1", scenario_path(name)));
+    let (_, advice) = run_for_headline(&dir, &format!("advise {} --replications 2", scenario_path(name)));
     assert_contains_all(
         &advice,
         &["MET: the objectives can be met with", &format!("fix: {remedy}"), "as it is: MISSED", "never", reason],

@@ -142,7 +142,7 @@ fn diagnosis_blames_either_the_database_failover_or_slow_client_reconnection() {
     let dir = TestDir::new();
     let why = |dead_after: &str| {
         let sets = "--set variants=null --set dependencies.database.type=rds-multi-az --set duration=8m";
-        let objectives = r#"--set 'objectives={ "traffic.availability" = ">= 99.9%" }'"#;
+        let objectives = r#"--set service_limits=false --set 'objectives={ "traffic.availability" = ">= 99.9%" }'"#;
         let timeout_flag = format!("--set dependencies.database.client_dead_after={dead_after}");
         collapse_whitespace(
             &dir.run(&format!("run zone-loss-with-database {sets} {objectives} {timeout_flag} {SINGLE_RUN_OPTIONS}")).1,

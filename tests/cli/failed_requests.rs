@@ -5,15 +5,15 @@ use serde_json::Value;
 
 const NODES: &str = "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \"eu-west-1\"\n\
     [[cluster.node_groups]]\nname = \"general\"\ndesired = 6\n";
+const SPREAD: &str =
+    "topology_spread = [{ topology_key = 'topology.kubernetes.io/zone', node_taints_policy = 'Honor' }]\n";
 const BUSY: &str = "workers = 1\nservice_time = \"480ms\"\n";
 const PRE_STOP: &str = "pre_stop = \"170s\"\ntermination_grace = \"200s\"\n";
-/// A required spread leaves a pod Pending during a zone outage, which an audit names.
-const REQUIRED_SPREAD: &str = "topology-spread:default/web";
 
 /// Returns a public service with three spread replicas, more keys in `settings`, and a load balancer of a `kind`.
 fn service(name: &str, settings: &str, kind: &str) -> String {
     format!(
-        "[[deployments]]\nname = \"{name}\"\nreplicas = 3\nspread_zones = true\npdb_max_unavailable = \"1\"\n{settings}\
+        "[[deployments]]\nname = \"{name}\"\nreplicas = 3\n{SPREAD}pdb_max_unavailable = \"1\"\n{settings}\
          [[load_balancers]]\nname = \"{name}\"\ntype = \"{kind}\"\nreadiness_gate = true\n"
     )
 }
@@ -56,13 +56,13 @@ fn rollout_that_drops_requests_is_a_finding_whose_fix_removes_it() {
     let cluster = service("web", "", "alb");
     let found = result(&cluster, "audit --replications 1");
     let weakness = &found["audit"]["weaknesses"][0];
-    assert_eq!(weaknesses(&found), ["pre-stop:default/web", REQUIRED_SPREAD]);
+    assert_eq!(weaknesses(&found), ["pre-stop:default/web"]);
     assert_eq!((&found["verdict"], &weakness["is_fixed"]), (&"met".into(), &true.into()), "{}", found["answer"]);
 
     let sets = found["remedies"].as_array().into_iter().flatten().flat_map(|it| it["set"].as_array()).flatten();
     let sets: String = sets.filter_map(Value::as_str).map(|set| format!(" --set '{set}'")).collect();
     let fixed = result(&cluster, &format!("audit --replications 1{sets}"));
-    assert_eq!((&fixed["verdict"], weaknesses(&fixed)), (&"met".into(), vec![REQUIRED_SPREAD]));
+    assert_eq!((&fixed["verdict"], weaknesses(&fixed)), (&"met".into(), vec![]));
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
         service("web", PRE_STOP, "alb")
     );
     let result = result(&cluster, "audit --set service_limits.other=1m --replications 1");
-    assert_eq!(weaknesses(&result), ["single-replica:default/cart", REQUIRED_SPREAD]);
+    assert_eq!(weaknesses(&result), ["single-replica:default/cart"]);
     assert_eq!(result["audit"]["weaknesses"][0]["is_fixed"], true);
 }
 

@@ -44,6 +44,7 @@ mod help;
 mod import;
 mod incident_measurement;
 mod input_files;
+mod luck;
 mod manual;
 mod margins;
 mod measurement_fit;

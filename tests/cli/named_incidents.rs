@@ -102,11 +102,10 @@ fn a_drain_without_a_target_takes_a_node_of_every_group() {
 
 #[test]
 #[ignore = "slow"]
-fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
+fn an_audit_shows_the_limit_in_a_failover_and_names_incidents_that_load() {
     let dir = shop_that_needs_checkout().with_pages();
     dir.run("audit . --no-fixes --replications 2 --out out");
-    assert!(dir.read("out/summary.txt").contains("excuses"), "{}", dir.read("out/summary.txt"));
-    assert!(dir.read("out/report.html").contains("(excused)"));
+    assert!(dir.read("out/report.html").contains("(limit 3m)"));
     for incident in parse_json(&dir.read("out/result.json"))["audit"]["incidents"].as_array().expect("a list") {
         let (code, _, errors) = dir.run(&format!("check {} .", incident["name"].as_str().expect("a name")));
         assert_eq!(code, 0, "{errors}");

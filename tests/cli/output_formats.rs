@@ -40,7 +40,7 @@ fn assert_keys_match_schema(value: &Value, schema: &Value, root: &Value) {
 #[ignore = "slow"]
 fn missed_verdict_and_its_cause_appear_in_every_format() {
     let dir = zone_loss_dir().with_pages();
-    dir.run("run hand.toml --replications 2 --out out");
+    dir.run("run hand.toml --set service_limits=false --replications 2 --out out");
     let result = dir.read("out/result.json");
     assert!(parse_and_validate_result(&result)["verdict"] == "missed" && result.len() < 22_000, "{result}");
     for (format, verdict) in [

@@ -84,7 +84,10 @@ fn only_service_replaces_the_charts_of_all_traffic_and_keeps_their_targets() {
     let new = with_service_series(&report, &[("web".to_owned(), 0.9)]).to_html();
     let [old, new] = [&old, &new].map(|page| charts_in(section(page, "over-time")));
     assert_eq!(old[..2], ["Request success rate: target", "Latency of successful requests: p50, p99, p99 target"]);
-    assert_eq!(new[..2], ["default/web: availability: target", "default/web: assumed latency: p50, p99, p99 target"]);
+    assert_eq!(
+        new[..2],
+        ["default/web: availability (limit 60 s): target", "default/web: assumed latency: p50, p99, p99 target"]
+    );
     assert_eq!(new[2..], old[2..]);
 }
 
@@ -96,8 +99,8 @@ fn each_service_is_charted_once_and_the_most_harmed_are_unfolded() {
     let report = simulation(&dir_with(&[OUTAGE, &String::from_iter(deployments)])).run().expect("a report");
     let page = with_service_series(&report, &served).to_html();
     let (shown, rest) = section(&page, "over-time").split_once("27 more public services").expect("a fold");
-    assert_eq!(charts_in(shown)[..2], ["default/s29: availability", "default/s29: latency: p50, p99"]);
-    assert_eq!(charts_in(rest)[52], "default/s0: availability");
+    assert_eq!(charts_in(shown)[..2], ["default/s29: availability (limit 10m)", "default/s29: latency: p50, p99"]);
+    assert_eq!(charts_in(rest)[52], "default/s0: availability (limit 10m)");
     let without = with_service_series(&report, &[]).to_html();
     assert_eq!(charts_in(section(&page, "time")), charts_in(section(&without, "time")));
 }

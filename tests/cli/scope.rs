@@ -117,7 +117,8 @@ fn fault_without_a_target_is_open_but_an_absorbed_one_is_met() {
 fn result_with_churn(churn: u32, more: &str, command: &str) -> Value {
     let dir = TestDir::new();
     let scenario = format!(
-        "duration = '3m'\ncluster.node_groups = [{{ name = 'general', desired = 40, instance_type = 'm5.2xlarge' }}]\n\
+        "duration = '3m'\nservice_limits = false\n\
+         cluster.node_groups = [{{ name = 'general', desired = 40, instance_type = 'm5.2xlarge' }}]\n\
          workload = {{ pods_per_node = 30, churn = '{churn}/s' }}\nparameters = {{ 'controllers.qps' = 5 }}\n\
          objectives = {{ 'api.availability' = '>= 99%' }}\n{more}"
     );

@@ -12,7 +12,7 @@ managedNodeGroups:
 - {name: general, instanceType: m5.large, desiredCapacity: 3, privateNetworking: true}
 - {name: edge, instanceType: m5.large, desiredCapacity: 1, privateNetworking: true, labels: {role: edge}}
 ---
-{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 80}]}}
+{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: LoadBalancer, externalTrafficPolicy: Local, selector: {app: web}, ports: [{port: 80}]}}
 ---
 ";
 
@@ -44,7 +44,10 @@ fn weaknesses_of_web(manifests: &str) -> Vec<String> {
 fn audit_blames_a_daemon_set_only_for_its_nodes() {
     let on_one_node = with_controller("DaemonSet", "", "nodeSelector: {role: edge},");
     assert_eq!(weaknesses_of_web(&on_one_node), ["daemon-set-nodes:default/web"]);
-    assert_eq!(weaknesses_of_web(&with_controller("DaemonSet", "", "")), [""; 0]);
+    let on_every_node = with_controller("DaemonSet", "", "");
+    assert_eq!(weaknesses_of_web(&on_every_node), [""; 0]);
+    // In a subnet cut, kube-proxy keeps sending requests to the pods there.
+    assert_eq!(weaknesses_of_web(&on_every_node.replace("Local", "Cluster")), ["unavailable:default/web"]);
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn terminal_gets_the_short_summary_and_a_pipe_the_details() {
     assert_layout(&short, 100);
     assert!(short.starts_with("MISSED  ") && short.contains("Report  out/report.html"), "{short}");
     let (code, piped, _) = dir.run("report out");
-    assert!(code == 99 && piped.contains("\nMISSED: 1 objective; ") && piped.contains("\nwhy: "), "{piped}");
+    assert!(code == 99 && piped.contains("\nMISSED: 1 of 2 objectives; ") && piped.contains("\nwhy: "), "{piped}");
     assert!(dir.read("out/summary.txt").contains("\nwhy: "));
     assert_eq!(run_in_terminal(&dir, 100, "report out -v"), piped);
     assert_eq!(dir.run("report out --brief"), (99, short, String::new()));

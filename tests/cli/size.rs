@@ -210,7 +210,7 @@ fn pod_slots_without_an_ip_address_do_not_count() {
         .assert_summary_contains("3 × m5.large misses: pod IP addresses: 102 addresses needed, 81 addresses available")
         .assert_summary_contains("pod IP addresses limit the nodes to 174 pods, which leaves 60 addresses free");
     let with_prefixes = format!("--nodes 1..4 {STEADY_STATE_FLAGS} --set vpc_cni.prefix_delegation=true");
-    run_size_on_node_groups(&[group], &workloads, &with_prefixes).assert_value("/best/nodes", 1);
+    run_size_on_node_groups(&[group], &workloads, &with_prefixes).assert_value("/best/nodes", 2);
 }
 
 #[test]
@@ -360,9 +360,10 @@ fn size_that_meets_a_target_only_on_average_is_rejected() {
         "duration = '12m'
         warm_up = '1m'
         clients = []
+        service_limits = false
         deployments = [{}]
-        faults = [{{ kind = 'node.stop', count = 1, at = '1m' }}]
-        objectives = {{ 'workload.web.downtime' = '<= 280s' }}",
+        faults = [{{ kind = 'node.stop', share = '3%', at = '1m' }}]
+        objectives = {{ 'workload.web.availability' = '>= 55%' }}",
         web_deployment(1, "100m", "")
     );
     dir.write("stop.toml", &scenario);
@@ -392,7 +393,7 @@ spec:
         .assert_value("/assumed_replicas/0", "default/web")
         .assert_summary_contains("default/web has no spec.replicas and no autoscaler in the input");
     let stated = format!("{STEADY_STATE_FLAGS} --set deployments.web.replicas=1");
-    run_size_on_cluster(&cluster, "clients = []", &stated).assert_value("/best/nodes", 1);
+    run_size_on_cluster(&cluster, "clients = []", &stated).assert_value("/best/nodes", 2);
 }
 
 #[test]
@@ -545,17 +546,17 @@ fn growth_beyond_the_hpa_maximum_is_flagged_on_the_second_line() {
 
 #[test]
 fn more_nodes_are_not_proposed_if_they_only_change_which_services_go_down() {
-    // No size recovers in two minutes. With this seed, the stopped nodes take 6 services down with 9 nodes, and 7 other
+    // No size evicts in two minutes. With this seed, the stopped nodes take 6 services down with 9 nodes, and 7 other
     // services with 14.
     let app = |index| format!("{{ name = 'app-{index}', replicas = 2, cpu = '10m', memory = '16Mi' }}");
     let dir = TestDir::new();
     dir.write(
         "stop.toml",
         &format!(
-            "duration = '20m'\nwarm_up = '1m'\nclients = []
+            "duration = '20m'\nwarm_up = '1m'\nclients = []\nservice_limits = false
 cluster.node_groups = [{{ name = 'general', desired = 6 }}]
 faults = [{{ kind = 'node.stop', count = 4, at = '1m' }}]
-objectives = {{ 'workload.recovery' = '<= 2m' }}
+objectives = {{ 'pods.last_evicted' = '<= 2m' }}
 deployments = [{}]",
             (0..30).map(app).collect::<Vec<_>>().join(", ")
         ),

@@ -43,7 +43,7 @@ fn result_near_the_threshold_is_inconclusive_at_the_run_limit_with_exit_code_0()
         (0, "open", 36),
         "every placement gets the same number of runs"
     );
-    assert!(out.contains("OPEN: 1 objective; ") && out.contains("inconclusive in 36 runs; about "), "{out}");
+    assert!(out.contains("OPEN: 1 of 2 objectives; ") && out.contains("inconclusive in 36 runs;"), "{out}");
 }
 
 #[test]

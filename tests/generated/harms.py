@@ -64,7 +64,6 @@ class Flaw:
     cause: str
     # A text on the audit's first screen.
     words: str
-    audit_verdict: str = "missed"
 
 
 def daemon_set(name: str, image: str = "") -> Object:
@@ -80,7 +79,7 @@ def no_dns_cache(cluster: Cluster) -> Flaw:
 
 def job_without_retries(cluster: Cluster) -> Flaw:
     cluster.job["backoffLimit"] = 0
-    return Flaw(UPGRADE, "evicted-work", "app/report", "met")
+    return Flaw(UPGRADE, "evicted-work", "app/report")
 
 
 def agents_from_docker_hub(cluster: Cluster) -> Flaw:
@@ -97,13 +96,13 @@ def amazon_linux_2(cluster: Cluster) -> Flaw:
 
 def one_nat_gateway(cluster: Cluster) -> Flaw:
     cluster.config["vpc"] = {"nat": {"gateway": "Single"}}
-    return Flaw("zone-outage", "single-nat-gateway", "NAT gateway", "met")
+    return Flaw("zone-outage", "single-nat-gateway", "NAT gateway")
 
 
 def spread_counts_failed_zone(cluster: Cluster) -> Flaw:
     cluster.web["spec"]["replicas"] = 6
     k8s.pod_of(cluster.web)["topologySpreadConstraints"][0]["minDomains"] = 3
-    return Flaw("zone-outage", "topology-spread", "spread", "met")
+    return Flaw("zone-outage", "topology-spread", "spread")
 
 
 FLAWS: list[Callable[[Cluster], Flaw]] = [
@@ -138,7 +137,7 @@ def check(program: Path, seed: int) -> list[str]:
     expected = {
         f"run is {run['verdict']}": run["verdict"] == "missed",
         f"run does not blame {flaw.cause}": f'"{flaw.cause}"' in json.dumps(run),
-        f"audit is {audit['verdict']}": audit["verdict"] == flaw.audit_verdict,
+        f"audit is {audit['verdict']}": audit["verdict"] == "missed",
         f"audit lacks {flaw.cause}": any(it["cause"] == flaw.cause for it in audit["audit"]["weaknesses"]),
         f"audit does not say {flaw.words}": flaw.words in screen,
         f"the healthy twin: run is {twin_run['verdict']}": twin_run["verdict"] == "met",

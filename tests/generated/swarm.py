@@ -117,7 +117,7 @@ def check_run(record: Object, result: Object) -> None:
             raise Violation("a run is MET and omits a harmful event", harmful[0])
         for details in record.get("details", {}).values():
             for outage in details.get("service_downtimes", []):
-                if outage.get("limit") is not None and outage["down"] - outage.get("excused", 0) > outage["limit"]:
+                if outage.get("limit") is not None and outage["down"] > outage["limit"]:
                     raise Violation("a run is MET with an outage over a limit", outage)
 
 
@@ -125,9 +125,8 @@ def check_audit(result: Object) -> None:
     audit = result["audit"]
     limits = {service["name"]: service.get("limit_s") for service in audit["services"]}
     outages = [found for found in audit["findings"] if found["harm"] == "outage" and not found["is_secondary"]]
-    # Two kinds are listed without deciding: rare harm, and harm to a background service in the subnet cut alone.
+    # Rare harm is listed without deciding.
     outages = [found for found in outages if not found["is_rare"]]
-    outages = [found for found in outages if not (found["is_background"] and found["incidents"] == ["subnet-cut"])]
     for outage in outages if result["verdict"] == "met" else []:
         if outage["downtime_s"] > (limits.get(outage["service"]) or float("inf")):
             raise Violation("an audit is MET with an outage over a limit", outage["explanation"])

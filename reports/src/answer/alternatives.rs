@@ -120,8 +120,10 @@ pub fn short_heading(objective: &Objective) -> String {
 
 /// Names the first target that a row misses: `the target for recovery time`.
 pub fn name_missed_target(row: &Row) -> String {
-    let mut missed = row.cells.iter().filter(|cell| cell.outcome == Some(VerdictStatus::Missed));
-    match missed.find_map(|cell| cell.measure.as_deref()) {
+    let missed = row.cells.iter().filter(|cell| cell.outcome == Some(VerdictStatus::Missed));
+    // A row's cause is that of the limits, if it misses them.
+    match missed.filter_map(|cell| cell.measure.as_deref()).min_by_key(|it| *it != sim_eks::record::SERVICES_OVER_LIMIT)
+    {
         Some(sim_eks::record::SERVICES_OVER_LIMIT) => "a service's limit on downtime".to_owned(),
         Some(metric) => format!("the target for \"{}\"", Column::of_measure(metric).heading),
         None => "a target".to_owned(),

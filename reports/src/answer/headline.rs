@@ -89,8 +89,11 @@ impl Report {
             .into_iter()
             .partition(|sentence| sentence.verdict.is_some());
         caveats.extend(in_other_zones);
-        let reasons =
-            [explanation::objective_diagnosis_sentences(self, &deciding), self.service_outage_sentences()].concat();
+        let mut reasons = explanation::objective_diagnosis_sentences(self, &deciding);
+        if reasons.is_empty() && verdict::limits::states_no_objective(self.spec()) {
+            reasons = effects::cause_of_first_effect(self);
+        }
+        reasons.extend(self.service_outage_sentences());
         sentences
             .extend(if verdict.missed { [reasons, warnings, caveats] } else { [caveats, reasons, warnings] }.concat());
         if let Some(results) = &self.blast_radius.limits {

@@ -152,7 +152,7 @@ impl Judged {
             Reason::Defect(defect) => defects::headline(defect),
             Reason::AssumedReplicas => DEPENDS_ON_REPLICAS.to_owned(),
             Reason::Gap(
-                Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } | Gap::UnjudgedVariant { text },
+                Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } | Gap::UnjudgedVariant { text } | Gap::UnfinishedChange { text } | Gap::UnjudgedOutage { text },
             ) => capitalized(text),
             Reason::Gap(Gap::UndecidedLimit { name, doubt }) => match doubt {
                 LimitDoubt::GuessedCall(callee) if callee == name => {
@@ -212,7 +212,10 @@ impl Judged {
                 Gap::UndecidedLimit { doubt: LimitDoubt::TimeLost(_), .. } => {
                     "set its limit on time lost too, with --set service_limits.time_lost.services.NAME=DURATION"
                 }
-                Gap::UndecidedLimit { .. } => "make the run longer, as in --set duration=2h",
+                Gap::UndecidedLimit { .. } | Gap::UnfinishedChange { .. } => {
+                    "make the run longer, as in --set duration=2h"
+                }
+                Gap::UnjudgedOutage { .. } => "state a target for the API, such as --objective 'api.availability>=99%'",
                 Gap::UnjudgedVariant { .. } => "use ekssim run, or leave the variants out with --set variants=null",
             },
         })
@@ -226,7 +229,10 @@ impl Answer {
         for (row, judged) in rows.iter().zip(judged).filter(|(_, it)| it.verdict() == Some(VerdictStatus::Open)) {
             let reason = judged.reasons().iter().find(|it| !study.reasons().contains(it));
             // The warnings about the runs have these.
-            let is_warning = matches!(reason, Some(Reason::AssumedReplicas | Reason::Gap(Gap::UndeliveredLoad { .. })));
+            let is_warning = matches!(
+                reason,
+                Some(Reason::AssumedReplicas | Reason::Gap(Gap::UndeliveredLoad { .. } | Gap::UnfinishedChange { .. }))
+            );
             if let Some(reason) = reason.filter(|it| !is_warning && !seen.contains(it)) {
                 let name = if row.name == super::alternatives::UNCHANGED { "today's cluster" } else { &row.name };
                 self.add(Label::Caveat.entry(format!("The verdict on {name} is open. {}", judged.describe(reason))));

@@ -2,18 +2,23 @@
 
 use super::headline::{clause, describe_harm_of_limit};
 use crate::diagnosis::blast_radius::ServiceResult;
-use crate::diagnosis::verdict::limits::is_limit;
+use crate::diagnosis::verdict::limits::{bounds_downtime, is_limit};
 use crate::diagnosis::{Judgement, Report, Verdict};
 use crate::results::VerdictStatus;
 use crate::results::numbers::{show, significant};
 use crate::results::short_answer::{Place, ShortAnswer, Topic};
+use crate::results::summary::count_with_noun;
 use sim_eks::Plan;
+use sim_eks::list_format::{ListStyle, short_list};
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::objects::{DowntimeLimit, ServiceLimits};
 use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
-use sim_kernel::SimDuration;
-use sim_study::{Estimate, Objective, Unit};
+use sim_kernel::{SimDuration, SortedMap};
+use sim_study::{Estimate, FAILING_FRACTION_MAX, Objective, Unit};
+
+/// The most databases that a sentence names.
+const LISTED_DATABASES_MAX: usize = 3;
 
 impl ShortAnswer {
     /// Adds the limits of the services, and who set them.
@@ -45,6 +50,25 @@ impl ShortAnswer {
         self.add(Topic::Limits, Place::Answer, text);
     }
 
+    /// Adds the default limit in the failover of each database for which `is_listed` is true.
+    pub fn add_limits_in_failovers(&mut self, spec: Spec<'_>, is_listed: &dyn Fn(&String) -> bool) {
+        let mut names_by_limit: SortedMap<SimDuration, Vec<&String>> = SortedMap::new();
+        let has_default = spec.objects().service_limits.as_ref().is_some_and(|it| it.public.is_none());
+        for dependency in spec.objects().dependencies.iter().filter(|it| has_default && is_listed(&it.name)) {
+            if let Some(limit) = ServiceLimits::default_in_failover(dependency.kind) {
+                names_by_limit.entry(limit).or_default().push(&dependency.name);
+            }
+        }
+        for (limit, names) in names_by_limit {
+            let (names, limit) = (short_list(names, LISTED_DATABASES_MAX, ListStyle::Commas), format_duration(limit));
+            self.add(
+                Topic::Limits,
+                Place::Answer,
+                format!("if {names} fails over, a public service that needs it has {limit}"),
+            );
+        }
+    }
+
     /// Adds the limits and the targets by which each row of a study is judged.
     pub(crate) fn add_targets_of_rows(&mut self, specs: &[Spec<'_>]) {
         let Some(spec) = specs.first() else { return };
@@ -52,6 +76,9 @@ impl ShortAnswer {
         // What a sweep varies is in its table.
         if specs.iter().all(|it| it.objects().service_limits == *limits) {
             limits.iter().for_each(|limits| self.add_limits(limits));
+            self.add_limits_in_failovers(*spec, &|_| {
+                spec.steps().any(|it| it.is_dependency_fault() || it.failed_zone().is_some())
+            });
         }
         let is_shared = |objective: &Objective| {
             let mut all = specs.iter().map(|it| &it.plan().objectives);
@@ -68,13 +95,21 @@ impl ShortAnswer {
     pub(crate) fn add_targets_of_run(&mut self, report: &Report, verdict: &Verdict) {
         if let Some(limits) = &report.objects().service_limits {
             self.add_limits(limits);
-            let is_excused = |it: &ServiceResult| {
-                it.status == LimitStatus::Within && it.limit_s.is_some_and(|limit| it.downtime_s > limit)
+            let services = || report.blast_radius.limits.iter().flat_map(|it| &it.services);
+            let is_raised =
+                |it: &ServiceResult| it.is_public && it.limit_s > Some(ServiceLimits::DEFAULT_PUBLIC.as_secs_f64());
+            let fails_over = |name: &String| {
+                services().any(is_raised) && report.blast_radius.dependencies.iter().any(|it| it.name == *name)
             };
-            if report.blast_radius.limits.iter().flat_map(|it| &it.services).any(is_excused) {
-                let text =
-                    "a managed database takes longer than that to fail over, which is excused unless you set a limit";
-                self.add(Topic::Limits, Place::Answer, text);
+            // The record of an earlier release has no such limit.
+            let is_excused = |it: &ServiceResult| it.status == LimitStatus::Within && it.is_longer_than_limit();
+            if services().any(is_excused) {
+                self.add(Topic::Limits, Place::Answer, "the failover of a managed database did not count");
+            } else {
+                self.add_limits_in_failovers(report.spec(), &fails_over);
+            }
+            if let Some(drawn) = &report.blast_radius.drawn {
+                self.add(Topic::Limits, Place::Answer, drawn.describe());
             }
             if let Some(text) = describe_exceeded_limit(report, limits) {
                 self.add(Topic::Limits, Place::Answer, text);
@@ -142,6 +177,12 @@ fn describe_unmet_target(judgement: &Judgement, report: &Report) -> String {
     let (target, value) = (describe_target(&judgement.objective, &report.plan), report.value_of(judgement));
     let (missed, runs) = judgement.missed_runs;
     let result = match &judgement.estimate {
+        Some(_) if judgement.decision.failed_runs.is_some() && (1..runs).contains(&missed) => {
+            format!("but {missed} of {runs} runs miss that")
+        }
+        Some(it) if judgement.decision.failed_runs == Some(0) && it.unfinished == 0 => {
+            format!("and {} are too few to decide that", count_with_noun(runs.into(), "run"))
+        }
         Some(it) if it.mean.is_some() && judgement.outcome == VerdictStatus::Open => {
             format!("and the runs vary too much to decide that (their mean is {value})")
         }
@@ -182,7 +223,8 @@ fn describe_target(objective: &Objective, plan: &Plan) -> String {
     let mut text = clause::best_value_clause(&at_target)
         .unwrap_or_else(|| clause::clause_with_value(&at_target, &format!("{bound} {value}")));
     text.extend(describe_allowance(objective, plan));
-    text.extend(objective.share_of_runs.map(|share| format!(" in {} of runs", show(Unit::Share, share))));
+    let share = objective.share_of_runs.or(bounds_downtime(objective).then_some(1.0 - FAILING_FRACTION_MAX));
+    text.extend(share.map(|share| format!(" in {} % of runs", significant(100.0 * share, 9))));
     text.extend(objective.variant.iter().map(|name| format!(" in the variant \"{name}\"")));
     text
 }

@@ -97,8 +97,9 @@ impl Diagnosis {
     /// objectives, it covers the downtime and the metrics that best show the effects of the faults and changes.
     pub fn of_run(model: &Model, record: &DetailedRecord) -> Vec<Diagnosis> {
         let objective_metrics = model.objectives.iter().map(|objective| objective.measure.as_str());
-        let effects = if model.objectives.is_empty() {
-            crate::diagnosis::effect_metrics::effect_metric_names(sim_eks::spec::Spec::of(model))
+        let spec = sim_eks::spec::Spec::of(model);
+        let effects = if super::verdict::limits::states_no_objective(spec) {
+            crate::diagnosis::effect_metrics::effect_metric_names(spec)
         } else {
             Vec::new()
         };
@@ -113,7 +114,11 @@ impl Diagnosis {
     /// Diagnoses one metric of one run. Returns `None` if the metric has no value in that run.
     pub fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Option<Diagnosis> {
         let judged =
-            if metric == RECOVERY && model.objects.service_limits.is_some() { SERVICE_RECOVERY } else { metric };
+            if metric == RECOVERY && model.objects.service_limits.as_ref().is_some_and(|it| !it.counts_volume_waits) {
+                SERVICE_RECOVERY
+            } else {
+                metric
+            };
         let measure = record.measures.iter().find(|measure| measure.name == judged)?;
         let is_success_rate = measure.better == sim_study::Better::Up && measure.unit == sim_study::Unit::Share;
         let loss_of = |value: f64| if is_success_rate { 1.0 - value } else { value };

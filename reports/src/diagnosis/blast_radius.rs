@@ -3,12 +3,14 @@
 //! A service's downtime is averaged only over the runs in which the service was affected. Including the other runs
 //! would make a rare outage look short.
 
+mod drawn;
 mod impacts;
 mod limits;
 mod limits_table;
 mod table;
 mod users;
 
+pub use drawn::{DrawnExposure, DrawnRole};
 pub use impacts::Impacts;
 pub use limits::{LimitResults, ServiceResult};
 pub(crate) use table::{CAUSE_HEADING, format_outage_duration};
@@ -59,6 +61,9 @@ pub struct BlastRadius {
     /// is then OPEN. Empty if nothing is missed, or if a miss has another cause.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub assumed_replicas: Vec<String>,
+    /// What the drawn placements add to the runs, if anything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drawn: Option<DrawnExposure>,
 }
 
 /// An affected service or dependency. If several zones were failed in turn, the times come from the zone whose failure
@@ -175,6 +180,7 @@ impl BlastRadius {
         BlastRadius {
             users: users::figures(model, zones),
             assumed_replicas: Vec::new(),
+            drawn: None,
             services: services.len() as u32,
             most_down,
             zones: zones.len() as u32,
@@ -230,7 +236,7 @@ fn summarize_outages<'z, 'a>(
     let alike = found.iter().filter(|(_, it)| length(&comparable_totals(it)) >= length(&worst_zone_totals) / 2.0);
     let runs = alike.flat_map(|(_, affected)| affected.outage_runs.iter().zip(&affected.replications));
     let hit: BTreeSet<&u32> =
-        runs.filter(|(run, it)| !is_shorter(run) && **it < placements).map(|(_, it)| it).collect();
+        runs.filter(|(run, it)| !is_shorter(run) && limits::is_in_every_zone(zones, **it)).map(|(_, it)| it).collect();
     let share_of_placements = (zones.len() > 1 && !hit.is_empty()).then(|| hit.len() as f64 / f64::from(placements));
     let mut zones: Vec<String> = totals.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
     zones.compact_sort();

@@ -54,6 +54,10 @@ pub enum Gap {
     UnfinishedChange {
         text: String,
     },
+    /// An outage of the API that outlasts a scenario which has only service limits.
+    UnjudgedOutage {
+        text: String,
+    },
     /// A variant with objectives of its own, in a study that runs no variants.
     UnjudgedVariant {
         text: String,
@@ -91,6 +95,8 @@ impl Gap {
         };
         Some(if warning.is_undelivered_load() {
             Gap::UndeliveredLoad { text }
+        } else if warning.is_unjudged_outage() {
+            Gap::UnjudgedOutage { text }
         } else {
             Gap::FaultWithoutEffect { text }
         })

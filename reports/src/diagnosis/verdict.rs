@@ -156,6 +156,9 @@ fn evaluate_objective(findings: &Findings, objective: &Objective) -> Judgement {
 /// placements. The stored runs cover only one zone, so the result is `None` unless the count can be derived from
 /// `decision` or from the range of `estimate`.
 fn missed_placements(decision: &Decision, estimate: &Estimate) -> Option<(u32, u32)> {
+    if let Some(failed) = decision.failed_runs {
+        return Some((failed, estimate.n));
+    }
     if decision.objective.share_of_runs.is_some() {
         let missed = ((1.0 - decision.value?) * f64::from(decision.runs)).round() as u32;
         // An objective is decided once, but the runs that other objectives need afterwards may miss it.
@@ -256,8 +259,8 @@ impl Judgement {
     }
 
     /// Returns the minimum and maximum of the metric over all runs, if the verdict is based on this range instead of
-    /// the confidence interval. That happens in two cases: there are few runs and they all give the same verdict, or
-    /// the threshold leaves no tolerance (such as zero failed requests).
+    /// the confidence interval. That happens if there are few runs and they all give the same verdict, if the
+    /// threshold leaves no tolerance (such as zero failed requests), or if it must hold in 9 runs of 10.
     pub(crate) fn range_if_it_decides_verdict(&self) -> Option<[f64; 2]> {
         let range = self.estimate.as_ref()?.range.filter(|[low, high]| low < high)?;
         (self.objective.share_of_runs.is_none() && self.is_contradicted_by(self.decision.interval?)).then_some(range)

@@ -76,7 +76,7 @@ pub struct Weakness {
     pub with_changes: FixEffect,
     /// Whether the weakness makes the verdict MISSED. False if, for example, it is accepted or needs two failures.
     pub decides: bool,
-    /// Whether it harms only background services, and only in the subnet cut.
+    /// Whether an earlier release let it pass, because it harms only background services in the subnet cut.
     pub is_background: bool,
     /// Whether its harm was seen, but too rarely to show that a limit is missed.
     pub is_rare: bool,
@@ -131,7 +131,7 @@ pub struct AuditFinding {
     pub weakness: String,
     /// Whether the finding is excluded from the verdict because it needs two failures or the loss of a node group.
     pub is_secondary: bool,
-    /// Whether the finding is excluded from the verdict because it is harm to a background service in the subnet cut.
+    /// See [`Weakness::is_background`].
     pub is_background: bool,
     /// Whether the harm was seen too rarely to show that a limit is missed.
     pub is_rare: bool,
@@ -184,6 +184,10 @@ pub enum Harm {
     ProbableOutage,
     /// The service is mostly up, but loses more time than its limit.
     LostTime,
+    /// The service misses its latency target in normal operation.
+    SlowRequests,
+    /// A declared client cannot reach the Kubernetes API while a zone is down.
+    LostAccess,
 }
 
 impl Harm {
@@ -207,6 +211,8 @@ impl Harm {
             Harm::LostSpread => ("spread", "can end in one zone"),
             Harm::LostEgress => ("egress", "cannot reach the internet"),
             Harm::LostTime => ("errors", "loses more time than its limit"),
+            Harm::SlowRequests => ("slow", "misses its latency target"),
+            Harm::LostAccess => ("API", "is out of reach of its API clients"),
             Harm::ProbableOutage => ("likely", "probably goes down"),
         }
     }
@@ -222,16 +228,14 @@ pub struct OutageWithinLimit {
     pub incident: String,
     /// The longest downtime in any run, in seconds.
     pub downtime_s: f64,
+    /// The limit in that run, in seconds, if a database's failover makes it longer than the service's usual one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit_s: Option<f64>,
 }
 
 impl AuditData {
     /// The key in `result.json`, and the value of [`StudyResult::study`].
     pub const KEY: &str = "audit";
-
-    /// Returns whether an outage passes although it is longer than its service's limit.
-    pub fn is_excused(&self, outage: &OutageWithinLimit) -> bool {
-        self.services.iter().any(|it| it.name == outage.service && outage.downtime_s > it.limit_s)
-    }
 
     /// Returns the audit data in `result`, or `None` if `result` does not come from an audit.
     pub fn of(result: &StudyResult) -> Option<AuditData> {

@@ -41,6 +41,7 @@ fn audit(count: usize) -> AuditData {
             finding(count - 2, &["zone-outage", "no-new-nodes"], "full:web"),
         ],
         within_limit: vec![OutageWithinLimit {
+            limit_s: None,
             service: name(0),
             incident: "zone-outage".to_owned(),
             downtime_s: 45.0,

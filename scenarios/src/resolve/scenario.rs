@@ -78,7 +78,7 @@ pub mod workload;
 use crate::tables::fields::{Errors, Fields, FlattenedEntry};
 use crate::tables::set_overrides::KeyOverride;
 use crate::tables::tree::{Item, Line};
-use crate::tables::{fields, format, set_overrides, tree, user_input};
+use crate::tables::{fields, format, own_scenario, set_overrides, tree, user_input};
 use crate::text::problem::{InputErrors, truncated_input};
 use architecture::NamedArchitecture;
 use assembly::resolve;
@@ -111,12 +111,12 @@ pub(crate) fn build(
             own_cluster::build(source, it, overrides.clone(), hooks)
         })
     };
-    if source.is_about_capacity() { build_excusing_failovers(scenario, build) } else { build(scenario) }
+    if source.is_about_capacity() { build_for_capacity(scenario, build) } else { build(scenario) }
 }
 
 /// Builds a scenario of `size`, with the service limits in place of its default objective where they can replace it.
-/// No size shortens a failover, and only those limits can tell it from a lack of capacity.
-fn build_excusing_failovers(
+/// No size shortens a failover, and only those limits allow for one.
+fn build_for_capacity(
     mut scenario: Item,
     build: impl Fn(Item) -> Result<Model, InputErrors>,
 ) -> Result<Model, InputErrors> {
@@ -156,14 +156,18 @@ fn build_from_tree(
         traffic::surge_on_curve::hold_curves_at_peak(&scenario_tree, tables, &mut overrides.scenario_keys, &mut notes);
     }
     if let Some(tables) = user_tables.as_mut().filter(|tables| tables.get("service_limits").is_some())
-        && !source.accepts_service_limits(&scenario_tree, tables, &overrides.scenario_keys)
+        && !source.accepts_service_limits(&scenario_tree, &overrides.scenario_keys)
     {
         user_input::remove_service_limits(tables.to_mut());
-        let text = "not applied, because the scenario has no service_limits; add service_limits = true".to_owned();
+        let text = "not applied, because this built-in scenario only measures".to_owned();
         notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "service_limits", text));
     }
-    let mut tree = user_tables
-        .map_or_else(|| scenario_tree.clone(), |user_tables| user_input::merge_into(&scenario_tree, &user_tables));
+    let mut tree =
+        user_tables.map_or_else(|| scenario_tree.clone(), |user_tables| source.merge(&scenario_tree, &user_tables));
+    if let Some(imported) = overrides.imported.filter(|_| !source.has_examples(&scenario_tree)) {
+        let has_eksctl_file = overrides.eksctl_path.is_some() && !overrides.is_what_if;
+        own_scenario::report_conflicts([&scenario_tree, imported.tables], has_eksctl_file, &mut notes, &mut errors);
+    }
     let has_stand_in = !overrides.replaces_cluster
         && overrides.has_workloads()
         && tree.get(stand_in::KEY).is_some_and(|it| it.node == tree::Node::Flag(true));

@@ -244,10 +244,12 @@ fn show_objects(page: &mut TextOutput, model: &Model) {
             "faults",
             "instances",
             "node_shutdowns",
+            "only_measures",
             "service_limits",
             "service_map",
             "traffic",
             "workload_node_stops",
+            "worst_node_faults",
         ]
         .contains(&kind)
     };

@@ -162,6 +162,7 @@ impl Model {
         objects.node_shutdowns.clear();
         objects.etcd_process_faults.clear();
         objects.workload_node_stops.clear();
+        objects.worst_node_faults.clear();
         objects.node_group_deletions.clear();
         objects.every_zone.clear();
     }

@@ -168,6 +168,15 @@ pub struct Objects {
     /// workload's index.
     #[serde(skip_serializing_if = "is_default")]
     pub workload_node_stops: Vec<(usize, usize)>,
+    /// Whether the runs take placements as they come, because a benchmark suite or a year reports their means.
+    #[serde(skip_serializing_if = "is_default")]
+    pub only_measures: bool,
+    /// The indices of the [`crate::Plan::steps`] that hit the most exposed node, instead of a random one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub worst_node_faults: Vec<usize>,
+    /// The workload whose node those faults hit, if runs have shown that to be worse than the most exposed one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub workload_on_worst_node: Option<usize>,
     /// The `etcd.member_loss` faults that leave the machine running, each with its index in [`crate::Plan::steps`].
     #[serde(skip_serializing_if = "is_default")]
     pub etcd_process_faults: Vec<(usize, EtcdFailure)>,

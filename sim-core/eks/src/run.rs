@@ -47,7 +47,7 @@ use crate::record::{
 };
 use baseline::{PodSnapshot, baseline_snapshot_time_of};
 pub use effort::{Effort, retried_attempts};
-pub use placement::{ServingPod, instances, serving_pods, serving_pods_with_ordinals};
+pub use placement::{instance_zones, instances, nodes_hit_by, primary_zones, serving_pods};
 pub use settling::settled_sizes;
 use sim_kernel::{Digest, LivelockError, RunKey, SimDuration, SimTime, Simulation, StreamId};
 use sim_study::{Case, Metric, ReplicableModel, Series, Unit};

@@ -70,7 +70,7 @@ impl<R: Outcome> ReplicationAggregator<R> {
     ///
     /// # Panics
     /// If the record's metric or series names differ from those of the first record.
-    pub(crate) fn add(&mut self, mut record: R) {
+    pub(crate) fn add(&mut self, replication: u32, mut record: R) {
         let distributions = record.take_distributions();
         if self.rows.is_empty() {
             self.initialize(&record, &distributions);
@@ -92,7 +92,7 @@ impl<R: Outcome> ReplicationAggregator<R> {
             self.overall_stats[column as usize].mark_last_value_censored();
             self.cases[case].metric_stats[column as usize].mark_last_value_censored();
         }
-        self.rows.push(RunRow { replication: self.rows.len() as u32, case, values, unfinished });
+        self.rows.push(RunRow { replication, case, values, unfinished });
     }
 
     /// Returns the findings for the records added so far.

@@ -39,7 +39,7 @@ pub use binomial::share;
 pub use early_rejection::misses_by_far;
 pub use findings::{Band, CaseFindings, Estimate, Findings, RunRow};
 pub use latency_histogram::{LatencyHistogram, LatencyRecorder, NOT_SERVED_S};
-pub use limit::misses_limit;
+pub use limit::{chance_at_most, misses_limit};
 pub use model::{Better, Case, Metric, Outcome, ReplicableModel, Series, Unit};
 pub use objective::{Bound, Objective};
 pub use paired::{paired, paired_among};

@@ -4,7 +4,7 @@
 use crate::binomial::proportion_confidence_interval;
 use crate::findings::Findings;
 use crate::objective::Objective;
-use crate::rules::RunStatus;
+use crate::rules::{FAILING_FRACTION_MAX, RunStatus};
 use crate::verdict::{Decision, InterimAnalysis, MIN_RUNS_FOR_INTERVAL, SIGNIFICANCE_LEVEL, VerdictStatus};
 
 /// A limit is met once this many runs have completed and none has exceeded it. With 95 % confidence, the probability
@@ -19,6 +19,11 @@ pub fn misses_limit(failed: u32, all: u32, required: f64, tests: f64) -> bool {
         true => all > 0 && failed == all,
         false => proportion_confidence_interval(all - failed, all, SIGNIFICANCE_LEVEL / tests)[1] < required,
     }
+}
+
+/// Returns the upper end of the 99 % interval of a chance, of which `hits` of `all` draws are known.
+pub fn chance_at_most(hits: u32, all: u32) -> f64 {
+    proportion_confidence_interval(hits, all, 0.01)[1]
 }
 
 impl Decision {
@@ -61,7 +66,28 @@ impl Decision {
             value: (all > 0).then(|| f64::from(all - failed) / f64::from(all)),
             interval: (all > 1).then_some(interval),
             runs_needed: None,
+            failed_runs: None,
         }
+    }
+
+    /// Evaluates an upper bound that must hold in 9 runs of 10, like a limit. A mean over the bound does not meet it
+    /// either, and the value and the interval are those of the mean.
+    pub fn on_bound_of_most_runs(
+        analysis: InterimAnalysis,
+        objective: &Objective,
+        findings: &Findings,
+        met: u32,
+        missed: u32,
+    ) -> Decision {
+        let of_mean = Decision::among(analysis, objective, findings, met, missed);
+        let limit = Objective { share_of_runs: Some(1.0 - FAILING_FRACTION_MAX), ..objective.clone() };
+        let outcome = match Decision::on_limit(analysis, &limit, findings, met, missed).outcome {
+            _ if matches!(of_mean.outcome, VerdictStatus::Missed | VerdictStatus::Unknown) => of_mean.outcome,
+            VerdictStatus::Met if of_mean.value.is_some_and(|mean| !objective.keeps(mean)) => VerdictStatus::Open,
+            of_runs => of_runs,
+        };
+        let runs_needed = of_mean.runs_needed.filter(|_| outcome == VerdictStatus::Open);
+        Decision { outcome, runs_needed, failed_runs: Some(RunCounts::of(objective, findings).failed), ..of_mean }
     }
 }
 

@@ -113,13 +113,18 @@ impl<S: ReplicableModel<Record: Clone>> Clone for ReplicationRunner<'_, S> {
 impl<'a, S: ReplicableModel> ReplicationRunner<'a, S> {
     /// Creates a runner that has not run any replications yet.
     pub fn new(plan: &'a S::Plan, seed: u64) -> Self {
-        let input = RunInput { plan, seed, cache: None };
+        let input = RunInput { plan, seed, cache: None, order: &[] };
         ReplicationRunner { input, completed_count: 0, aggregator: ReplicationAggregator::new() }
     }
 
     /// Sets a cache of completed runs. A replication that is in the cache is not run again.
     pub fn beside(self, cache: Option<&'a dyn RunCache<S::Record>>) -> Self {
         ReplicationRunner { input: RunInput { cache, ..self.input }, ..self }
+    }
+
+    /// Sets the replications to run first, instead of 0, 1, 2 and so on. Runners that run together need the same order.
+    pub fn in_order(self, order: &'a [u32]) -> Self {
+        ReplicationRunner { input: RunInput { order, ..self.input }, ..self }
     }
 
     /// Sets whether each [`Case`](crate::Case) gets its own estimates and an example record, as it does by default.
@@ -213,7 +218,7 @@ pub fn recorded<S: ReplicableModel>(
     cache: Option<&dyn RunCache<S::Record>>,
     stop: &AtomicBool,
 ) -> Result<S::Record, StudyError> {
-    RunInput::<S> { plan, seed, cache }.record(
+    RunInput::<S> { plan, seed, cache, order: &[] }.record(
         replication,
         || Ok(S::start(plan, seed, replication)),
         SimTime::ZERO,

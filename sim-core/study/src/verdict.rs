@@ -100,7 +100,7 @@ pub struct Decision {
     pub objective: Objective,
     /// The verdict on the objective.
     pub outcome: VerdictStatus,
-    /// The number of runs that the verdict is based on. These are the replications `0..runs`.
+    /// The number of runs that the verdict is based on. These are the first of [`Findings::runs`].
     pub runs: u32,
     /// The number of interim analyses among which the 5 % error rate is divided.
     pub looks: u32,
@@ -111,6 +111,9 @@ pub struct Decision {
     /// The estimated number of runs needed to resolve an inconclusive verdict; `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runs_needed: Option<u32>,
+    /// The number of runs that miss the target, if it must hold both on average and in 9 runs of 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_runs: Option<u32>,
 }
 
 impl Decision {
@@ -136,6 +139,7 @@ impl Decision {
             runs_needed: available_evidence
                 .filter(|_| outcome == VerdictStatus::Open)
                 .and_then(|evidence| evidence.runs_needed()),
+            failed_runs: None,
         };
         let Some(percentile) = excess.and(column).map(|column| &findings.total[column]) else { return decision };
         let (value, half_width) = (percentile.mean, percentile.half_width.unwrap_or(f64::INFINITY));

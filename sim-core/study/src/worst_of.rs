@@ -33,6 +33,16 @@ impl Findings {
         Some(findings)
     }
 
+    /// Returns the result of [`Findings::worst_per_replication`] for only the replications that `is_kept` selects.
+    #[must_use]
+    pub fn of_replications(&self, is_kept: &dyn Fn(u32) -> bool) -> Findings {
+        let mut findings = self.clone();
+        findings.runs.retain(|run| is_kept(run.replication));
+        findings.replications = findings.runs.len() as u32;
+        (0..findings.total.len()).for_each(|column| findings.estimate_from_runs(column));
+        findings
+    }
+
     fn estimate_from_runs(&mut self, column: usize) {
         let values: Vec<f64> = self.runs.iter().filter_map(|run| run.values[column]).collect();
         let mean = if values.is_empty() { None } else { self.mean(column) };

@@ -74,7 +74,7 @@ pub const EXAMPLES: &str = concat!(
 ",
     heading!("Exit codes:"),
     "  0 success   1 system error   2 invalid usage or input   70 internal error (please report it)
-  99 an objective was missed   130, 143 interrupted"
+  99 MISSED, or a gate is OPEN   130, 143 interrupted"
 );
 
 pub const RUN_EXAMPLES: &str = concat!(
@@ -93,7 +93,7 @@ pub const RUN_EXAMPLES: &str = concat!(
     "  The summary goes to stdout. report.html, result.json, record.json, the charts and run.log go to the --out \
 directory, which is only updated when the run is complete. record.json depends only on the input, the seed and the ekssim \
 version, not on the machine or --threads.
-  The exit code is 99 if an objective is missed, and 0 if all are met or inconclusive (OPEN).
+  The exit code is 99 if an objective is missed, or if the verdict is OPEN or UNKNOWN without --allow-open.
 
 ",
     heading!("Replications:"),
@@ -101,8 +101,8 @@ version, not on the machine or --threads.
 cases, 5 in 100 verdicts are wrong.
   The objectives are evaluated after the scenario's `replications` (at least 18). While any is inconclusive, the number \
 doubles, up to 8 times the first number. Every variant gets the same number of runs.
-  A scenario without objectives, or with at least 500 nodes, 10,000 pods or 10 million requests, runs exactly its \
-`replications`."
+  A scenario with at least 500 nodes, 10,000 pods or 10 million requests runs exactly its `replications`, or 6 to 18 \
+if it states none."
 );
 
 pub const CHECK_HELP: &str = concat!(
@@ -210,7 +210,8 @@ pub const AUDIT_HELP: &str = concat!(
 ",
     heading!("Incidents:"),
     "  The audit derives failures and routine operations from your cluster, and simulates them alone and in pairs. It \
-checks 18 placements of the pods, or as many as --replications says. A weakness gives exit code 99."
+simulates 18 placements of the pods, or as many as --replications says, and any other that exposes a service. A weakness gives exit code 99, and so does OPEN \
+without --allow-open."
 );
 
 pub const ADVISE_HELP: &str = concat!(
@@ -287,7 +288,8 @@ pub const HEADROOM_HELP: &str = concat!(
     heading!("Result:"),
     "  Each limit with its use, the growth at which it breaks, and what users then see. The API load comes from a snapshot, \
 scrapes of /metrics, Prometheus or an audit log.
-  The exit code is 99 if a limit breaks at today's peak or within --traffic-grows, or if etcd is full within 30 days."
+  The exit code is 99 if a limit breaks at today's peak or within --traffic-grows, or if etcd is full within 30 days. \
+OPEN gives 99 too, without --allow-open."
 );
 
 pub const SIZE_HELP: &str = concat!(
@@ -304,7 +306,7 @@ resource, and the lines to change. The right candidate is chosen in at least 95 
 are listed.
   If no size helps, for example because an EBS volume is in the failed zone, the result gives the cause and the size that \
 has enough capacity.
-  The exit code is 99 if every candidate misses."
+  The exit code is 99 if every candidate misses, or if the verdict is OPEN without --allow-open."
 );
 
 pub const DIFF_HELP: &str = concat!(
@@ -319,5 +321,6 @@ pub const DIFF_HELP: &str = concat!(
     "  The change in monthly cost, and the incidents that get worse or better, each with the responsible change. Both sides \
 run with the same random numbers. A change that does not affect the model, such as one of tags, is not simulated.
   The exit code is 99 for a regression: a significant difference that misses a target which was met, or that worsens a \
-metric by more than --threshold. A target that was already missed is no regression. An inconclusive result gives 0."
+metric by more than --threshold. A target that was already missed is no regression. A new service must keep its limits. OPEN \
+gives 99 too, without --allow-open."
 );

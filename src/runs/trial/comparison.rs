@@ -52,6 +52,7 @@ pub(super) fn can_copy_verdict(objective: &Objective, zone: &Findings, reference
     let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(value_column).copied()?).collect();
     let violations = values.iter().filter(|value| !objective.keeps(**value)).count();
     let is_rare = match objective.share_of_runs {
+        None if reports::diagnosis::verdict::limits::bounds_downtime(objective) => violations == 0,
         None => violations * MIN_RUNS_PER_VIOLATION <= values.len(),
         Some(share) => share >= 1.0 && violations == 0,
     };

@@ -5,6 +5,7 @@
 //! The mean of one zone would hide an outage that is certain, such as that of a single database whose volume is in a
 //! different zone in each replication.
 
+use super::drawn::{DrawnPlacements, Weights};
 use super::zones::MIN_RUNS_PER_ZONE;
 use super::{MultipleTestCorrection, ZoneResults};
 use reports::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric};
@@ -12,33 +13,50 @@ use sim_eks::Model;
 use sim_eks::record::{PUBLIC_DOWNTIME, SERVICE_DOWNTIME, SERVICES_OVER_LIMIT, is_about_requests};
 use sim_kernel::CompactSort;
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, VerdictStatus, excess_metric, misses_by_far};
+use std::sync::Arc;
 
 /// A zone whose failure costs this many times as much as another's has a different cause. The value is assumed.
 const OTHER_CAUSE_LOSS_RATIO: f64 = 4.0;
 
 /// The objectives that are judged by the worst zone of each placement, with their verdicts so far.
 #[derive(Clone)]
-pub(super) struct PlacementVerdicts {
+pub(super) struct PlacementVerdicts<'a> {
     objectives: Vec<Objective>,
     decisions: Vec<Decision>,
+    drawn: Option<&'a DrawnPlacements<'a>>,
+    /// What the drawn placements added at the latest analysis.
+    weights: Option<Arc<Weights>>,
 }
 
-impl PlacementVerdicts {
+impl<'a> PlacementVerdicts<'a> {
     /// Splits the objectives of a model. The second result holds those that are judged for each zone separately. No run
     /// is made or stopped for an objective for information.
-    pub fn split_objectives(model: &Model, takes_all: bool) -> (PlacementVerdicts, Vec<Objective>) {
+    pub fn split_objectives(
+        model: &Model,
+        drawn: Option<&'a DrawnPlacements<'a>>,
+        takes_all: bool,
+    ) -> (Self, Vec<Objective>) {
         let (objectives, by_zone) = model
             .objectives
             .iter()
             .filter(|it| it.decides())
             .cloned()
             .partition(|it| takes_all || is_judged_by_placement(it));
-        (PlacementVerdicts { objectives, decisions: Vec::new() }, by_zone)
+        (PlacementVerdicts { objectives, decisions: Vec::new(), drawn, weights: None }, by_zone)
     }
 
     /// Tests the objectives on the placements that have run in all `zones`. A conclusive verdict is final.
     pub fn analyze(&mut self, zones: &[&Findings], analysis: InterimAnalysis, correction: MultipleTestCorrection) {
-        self.update(self.decisions_at(zones, analysis, correction));
+        let mut latest = self.decisions_at(zones, analysis, correction);
+        if let Some((drawn, worst)) = self.drawn.zip(self.worst_per_placement(zones)) {
+            let weights = drawn.weigh(&worst, analysis.is_last);
+            let (met, missed) = (correction.met_error_divisor, correction.missed_error_divisor);
+            let by_some_runs =
+                |objective: &Objective, runs: &Findings| decide(analysis, objective, runs, met, missed).outcome;
+            latest = latest.into_iter().map(|it| drawn.correct(it, (&weights, &worst), &by_some_runs)).collect();
+            self.weights = Some(Arc::new(weights));
+        }
+        self.update(latest);
     }
 
     fn update(&mut self, latest: Vec<Decision>) {
@@ -87,7 +105,8 @@ impl PlacementVerdicts {
         self.decisions.iter().any(|decision| decision.outcome == VerdictStatus::Missed)
     }
 
-    /// Returns whether more placements could decide an objective. They cannot if most runs end too early to tell.
+    /// Returns whether more placements could decide an objective. They cannot if most runs end too early to tell,
+    /// or if the drawn placements have told all that they can.
     pub fn needs_more_runs(&self, zones: &[&Findings]) -> bool {
         let Some(worst) = self.worst_per_placement(zones) else { return false };
         let is_cut_off = |decision: &Decision| {
@@ -95,8 +114,15 @@ impl PlacementVerdicts {
             let estimate = worst.total.iter().find(|estimate| estimate.name == metric);
             worst.replications >= crate::StoppingRule::FIRST && estimate.is_some_and(|it| 2 * it.unfinished > it.n)
         };
+        let is_borderline = |decision: &Decision| {
+            decision.objective.measure == SERVICES_OVER_LIMIT
+                && self.weights.as_ref().is_some_and(|it| it.is_borderline())
+        };
         self.decisions.is_empty()
-            || self.decisions.iter().any(|decision| decision.outcome == VerdictStatus::Open && !is_cut_off(decision))
+            || self
+                .decisions
+                .iter()
+                .any(|it| it.outcome == VerdictStatus::Open && !is_cut_off(it) && !is_borderline(it))
     }
 
     /// Returns whether the interval of each objective's metric is within `share` of its mean. An objective on a
@@ -112,6 +138,11 @@ impl PlacementVerdicts {
     pub fn worst_zone_for_missed_objective(&self, zones: &[&Findings]) -> Option<usize> {
         let missed = self.decisions.iter().rfind(|decision| decision.outcome == VerdictStatus::Missed)?;
         worst_zone_for(&missed.objective, zones)
+    }
+
+    /// Returns the drawn placements, and what they added to the latest analysis.
+    pub fn weights(&self) -> Option<(&'a DrawnPlacements<'a>, Arc<Weights>)> {
+        self.drawn.zip(self.weights.clone())
     }
 
     /// Returns the estimates and verdicts over all placements, or `None` if no objective is judged by placement.

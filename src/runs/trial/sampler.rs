@@ -4,6 +4,7 @@
 use super::{MultipleTestCorrection, ZoneResults};
 use crate::runs::run_source::RunSource;
 use crate::{RunOptions, StoppingRule};
+use reports::diagnosis::verdict::limits::decide;
 use sim_eks::ModelRun;
 use sim_study::{
     Decision, Findings, InterimAnalysis, Objective, ReplicationRunner, Replications, StudyError, VerdictStatus,
@@ -58,9 +59,15 @@ pub(super) struct ZoneSampler<'a> {
 }
 
 impl<'a> ZoneSampler<'a> {
-    pub fn new(source: &'a RunSource<'a>, objectives: Vec<Objective>, keeps_case_details: bool) -> Self {
+    pub fn new(
+        source: &'a RunSource<'a>,
+        order: &'a [u32],
+        objectives: Vec<Objective>,
+        keeps_case_details: bool,
+    ) -> Self {
         let mut runs = ReplicationRunner::new(&source.model, source.seed)
             .beside(Some(source))
+            .in_order(order)
             .with_case_details(keeps_case_details);
         ZoneSampler {
             source,
@@ -127,7 +134,7 @@ impl<'a> ZoneSampler<'a> {
                     || is_flawless_beforehand(objective, &self.findings),
                 ..analysis
             };
-            let latest = Decision::among(
+            let latest = decide(
                 analysis,
                 objective,
                 &self.findings,

@@ -29,11 +29,12 @@
 use super::comparison::{can_copy_verdict, is_significantly_worse};
 use super::placements::PlacementVerdicts;
 use super::sampler::{RunContext, ZoneSampler};
-use super::{MultipleTestCorrection, Outcomes, Trial, ZoneResults};
+use super::{DrawnPlacements, MultipleTestCorrection, Outcomes, Trial, ZoneResults};
 use crate::StoppingRule;
 use crate::runs::run_source::RunSource;
 use reports::answer::alternatives::is_clearly_worse;
 use reports::diagnosis::blast_radius::{BlastRadius, LimitResults, ZoneRuns};
+use reports::diagnosis::verdict::limits::decide;
 use sim_eks::measures::requests::Requester;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, PUBLIC_DOWNTIME};
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, StudyError, VerdictStatus};
@@ -66,7 +67,7 @@ pub(crate) struct ZoneSamplers<'a> {
     samplers: Vec<ZoneSampler<'a>>,
     /// The objectives that are judged for each zone separately. `placements` judges the others.
     objectives: Vec<Objective>,
-    placements: PlacementVerdicts,
+    placements: PlacementVerdicts<'a>,
     /// The multiple-test correction for `placements`. Those objectives are tested once for all zones together, so the
     /// error probability is not divided among the zones.
     placement_correction: MultipleTestCorrection,
@@ -77,16 +78,22 @@ pub(crate) struct ZoneSamplers<'a> {
 
 impl<'a> ZoneSamplers<'a> {
     /// Creates one sampler for each element of `sources`, which must not be empty.
-    pub fn new(sources: &'a [RunSource<'a>], analyses: Vec<InterimAnalysis>, mut policy: SamplingPolicy) -> Self {
+    pub fn new(
+        sources: &'a [RunSource<'a>],
+        drawn: Option<&'a DrawnPlacements<'a>>,
+        analyses: Vec<InterimAnalysis>,
+        mut policy: SamplingPolicy,
+    ) -> Self {
         let placement_correction = policy.correction;
         policy.correction.missed_error_divisor =
             policy.correction.missed_error_divisor.saturating_mul(sources.len() as u32);
         let (placements, objectives) =
-            PlacementVerdicts::split_objectives(&sources[0].model, policy.judges_all_by_placement);
+            PlacementVerdicts::split_objectives(&sources[0].model, drawn, policy.judges_all_by_placement);
+        let order = drawn.map_or(&[][..], |drawn| &drawn.order);
         ZoneSamplers {
             samplers: sources
                 .iter()
-                .map(|source| ZoneSampler::new(source, objectives.clone(), policy.keeps_case_details))
+                .map(|source| ZoneSampler::new(source, order, objectives.clone(), policy.keeps_case_details))
                 .collect(),
             objectives,
             placements,
@@ -311,13 +318,8 @@ impl<'a> ZoneSamplers<'a> {
                 // has already met the objective. The relaxed test does not correct for having tested after every batch.
                 // Even so, the total probability of a false MET verdict is at most 5 %.
                 let last = InterimAnalysis { runs: zone.findings.replications, of: 1, is_last: true };
-                let uncorrected = Decision::among(
-                    last,
-                    objective,
-                    &zone.findings,
-                    self.policy.correction.met_error_divisor_for(objective),
-                    1,
-                );
+                let uncorrected =
+                    decide(last, objective, &zone.findings, self.policy.correction.met_error_divisor_for(objective), 1);
                 if zone.analyses_done == self.interim_analyses.len() && uncorrected.outcome == VerdictStatus::Met {
                     self.samplers[index].decisions[at] = uncorrected;
                 } else if can_copy_from_worst {
@@ -377,6 +379,7 @@ impl<'a> ZoneSamplers<'a> {
             (0..self.samplers.len()).filter(|it| self.samplers[*it].findings.replications > 0).collect();
         let findings: Vec<&Findings> = ran.iter().map(|index| &self.samplers[*index].findings).collect();
         let worst = self.placements.worst_zone_for_missed_objective(&findings).map_or(worst, |index| ran[index]);
+        let weights = self.placements.weights();
         let by_placement = self.placements.into_findings(&findings);
         let first = self.samplers.remove(worst);
         self.samplers.retain(|sampler| sampler.findings.replications > 0);
@@ -387,7 +390,10 @@ impl<'a> ZoneSamplers<'a> {
         let runs =
             zones.iter().zip(&impacts).map(|(zone, impacts)| ZoneRuns::new(zone.zone_name(), impacts, &zone.diagnoses));
         let runs: Vec<ZoneRuns<'_>> = runs.collect();
-        let blast_radius = BlastRadius::of(&zones[0].model, &runs);
+        let mut blast_radius = BlastRadius::of(&zones[0].model, &runs);
+        if let Some((drawn, weights)) = weights {
+            drawn.describe(&weights, &mut blast_radius);
+        }
         let results = match &blast_radius.limits {
             Some(limits) => limits.services.clone(),
             None => LimitResults::of(&zones[0].model, &runs).services,

@@ -77,7 +77,8 @@ impl<'a> Advisor<'a> {
         let before = Assessment::evaluate(&self.model, options.seed, &runner)?;
         let quiet =
             Spec::of(&before.model).quiet_hour().and_then(|_| scenarios::quiet_hour::in_quiet_hour(&self.model));
-        let judged = quiet.map_or_else(|| Arc::clone(&self.model), Arc::new);
+        let on_worst_node = before.model.objects.workload_on_worst_node;
+        let judged = Arc::new(crate::runs::trial::with_node_of(quiet.as_ref().unwrap_or(&self.model), on_worst_node));
         let load = loader_at_load_of(&judged, self.load_variation);
         let mut search = Search::new(&judged, &load, &runner, u32::MAX);
         let (mut after, mut unchanged) = (None, None);

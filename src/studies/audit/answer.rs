@@ -155,11 +155,8 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: 
             incident(worse, if main.chance < CERTAIN_CHANCE { "" } else { OF_PLACEMENTS })
         );
     }
-    let graph = &survey.cluster.graph;
-    let limit = graph
-        .find(service)
-        .and_then(|index| graph.services()[index].limit)
-        .filter(|_| states_limit && main.impact.harm == Harm::Outage && main.impact.lost_s.is_none());
+    let limit =
+        main.impact.limit.filter(|_| states_limit && main.impact.harm == Harm::Outage && main.impact.lost_s.is_none());
     text + &limit.map_or_else(String::new, |limit| {
         format!(", over its limit of {}", show_value(Unit::Seconds, limit.as_secs_f64()))
     })
@@ -301,26 +298,11 @@ fn figures(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<(Stri
 }
 
 /// Returns the conclusion: what the deciding weaknesses do, or what was not found.
-pub(super) fn conclusion(
-    verdict: VerdictStatus,
-    has_excused_outage: bool,
-    weaknesses: &[Weakness],
-    survey: &Survey,
-) -> Vec<String> {
+pub(super) fn conclusion(verdict: VerdictStatus, weaknesses: &[Weakness], survey: &Survey) -> Vec<String> {
     let service_count = survey.cluster.judged_services().filter(|(_, it)| it.limit.is_some()).count();
     let services = counted(service_count, "service");
-    let exceptions = [
-        (survey.findings.iter().any(|it| it.accepted.is_some()), "what you accept"),
-        (has_excused_outage, "a database's failover"),
-        (survey.dropped.iter().any(|it| it.impact.harm == Harm::LostTime), "a partial loss in a subnet cut"),
-        (
-            weaknesses.iter().any(|it| it.main().is_background && it.accepted.is_none()),
-            "background work in a subnet cut",
-        ),
-    ];
-    let exceptions: Vec<&str> = exceptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
     let apart =
-        if exceptions.is_empty() { String::new() } else { format!(", apart from {}", exceptions.join(" and ")) };
+        if survey.findings.iter().any(|it| it.accepted.is_some()) { ", apart from what you accept" } else { "" };
     let worst_set_aside = survey.set_aside.iter().max_by_key(|it| (it.is_confirmed, it.impact.downtime_s as u64));
     if let Some(finding @ Finding { impact, .. }) = worst_set_aside.filter(|_| verdict != VerdictStatus::Missed) {
         let (harm, incident) = (wording::impact(&impact.service, finding, impact), survey.case_of(finding).title());
@@ -400,6 +382,12 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         (Harm::FailedLookups, "make DNS lookups fail"),
         (Harm::BlockedPods, "keep DaemonSets from starting"),
         (Harm::RefusedOperation, "block an upgrade"),
+        (Harm::MissingReplicas, "keep replicas missing for over 10m"),
+        (Harm::SaturatedCpu, "saturate a node's CPU"),
+        (Harm::SlowRequests, "make requests too slow in normal operation"),
+        (Harm::LostWork, "lose the work of a Job or pod"),
+        (Harm::LostData, "lose data for lack of a volume"),
+        (Harm::LostAccess, "cut clients off from the Kubernetes API"),
     ];
     let others: Vec<(Harm, &str)> =
         others.into_iter().filter(|(harm, _)| findings().any(|it| it.impact.harm == *harm)).collect();
@@ -408,12 +396,6 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         let count = deciding().filter(|weakness| weakness.primary_findings().any(has_other)).count();
         let harms: Vec<&str> = others.iter().map(|(_, text)| *text).collect();
         sentences.push(format!("{} can {}", wording::count_weaknesses(count), harms.join(", and ")));
-    }
-    let stores = survey.dropped.iter().filter(|it| it.impact.harm == Harm::LostData && it.accepted.is_none());
-    let stores = Vec::from_iter(stores.map(|it| &it.impact.service));
-    if !stores.is_empty() {
-        let names = short_list(&stores, 1, ListStyle::And);
-        sentences.push(format!("{names} can lose data for lack of a volume"));
     }
     let mut sentences = vec![sentences.join(", and ")];
     sentences.extend(super::outage_table::describe_worst(weaknesses, survey));

@@ -15,7 +15,7 @@ pub(super) fn is_exempt(cause: Cause, edited: &EditedObject, weaknesses: &[Weakn
             let (id, is_accepted) = (&weakness.main().impact.cause.id, weakness.accepted.is_some());
             match id.object {
                 Subject::Cluster => is_accepted && id.kind == cause,
-                _ if id.kind == cause => (is_accepted || weakness.main().is_background) && is_about_object(weakness),
+                _ if id.kind == cause => is_accepted && is_about_object(weakness),
                 _ => is_accepted && !needs_fix && is_about_object(weakness),
             }
         })

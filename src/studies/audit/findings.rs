@@ -6,8 +6,11 @@
 //! is used only if every simulated loss of that kind harmed the service.
 
 use super::audience::Audience;
+use super::run_targets::objectives_for;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
+use crate::StoppingRule;
+use crate::runs::exposure::is_rare;
 use crate::studies::shared::cluster_incidents::{Event, Incident, Kind, Scope, node_failure_of};
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::usual_cause;
@@ -35,8 +38,6 @@ pub(super) struct Finding {
     pub is_confirmed: bool,
     /// The team's reason for accepting the finding.
     pub accepted: Option<String>,
-    /// Whether this is harm to a background service with the default limit, in the subnet cut.
-    pub is_background: bool,
     /// Whether the harm may be gone with more replicas, and the manifest has no `spec.replicas`.
     pub rests_on_assumed_replicas: bool,
     /// Whether the finding makes the verdict MISSED once it is confirmed.
@@ -90,6 +91,8 @@ pub(super) struct Evidence {
     pub predicted: Sample,
     /// Whether either sample shows that a limit is missed.
     pub is_missed: bool,
+    /// Whether the placements predict all the harm that the runs show.
+    is_predicted: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -124,7 +127,6 @@ impl Finding {
         Finding {
             accepted: survey.reason_to_accept(&impact),
             context: Context::of(&impact, &run, &survey.cluster),
-            is_background: false,
             rests_on_assumed_replicas: false,
             counts: false,
             impact,
@@ -143,6 +145,25 @@ impl Finding {
         self.counts && self.is_confirmed
     }
 
+    /// Returns whether the drawn placements show that the harm is rarer than a limit allows.
+    pub fn is_ruled_out(&self) -> bool {
+        let Evidence { predicted, is_predicted, .. } = &self.command;
+        *is_predicted && is_rare(predicted.harmful.len(), predicted.size)
+    }
+
+    /// Returns whether more placements could decide the finding, without simulating them.
+    pub fn needs_more_draws(&self) -> bool {
+        self.is_predicted
+            && self.counts
+            && !self.command.is_missed
+            && !is_rare(self.command.predicted.harmful.len(), self.command.predicted.size)
+    }
+
+    /// Returns the `--set` arguments with which `ekssim run` shows the harm, and judges it.
+    pub fn command_sets(&self, cluster: &Cluster) -> Vec<String> {
+        self.run.sets.iter().cloned().chain(objectives_for(self.impact.harm, &cluster.cases[self.run.case])).collect()
+    }
+
     /// Returns whether the cause lies in the user's workloads, so that a stand-in for their cluster is not to blame.
     pub fn holds_in_any_cluster(&self) -> bool {
         let WeaknessId { kind, object } = &self.impact.cause.id;
@@ -151,7 +172,7 @@ impl Finding {
 
     /// Returns whether the finding needs a statistical test. The others are only listed, with their estimated chance.
     pub fn is_tested(&self) -> bool {
-        self.accepted.is_none() && !self.is_background && !self.rests_on_assumed_replicas
+        self.accepted.is_none() && !self.rests_on_assumed_replicas
     }
 
     /// Returns whether the harm's estimated probability is higher than a service limit allows, even if the evidence is
@@ -232,6 +253,7 @@ fn confirm(survey: &Survey, findings: &mut [Finding]) {
             command.simulated.add(&finding.own.simulated);
             command.predicted.add(&finding.own.predicted);
         }
+        command.is_predicted = findings.iter().all(|finding| finding.is_predicted);
         let tests = survey.test_counts[&findings[0].run.case];
         command.is_missed = command.predicted.misses_limit(tests)
             || command.simulated.size >= survey.first_placements && command.simulated.misses_limit(tests);
@@ -261,7 +283,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
         hit as f64 / all.max(1) as f64
     };
     let exposure = root.and_then(|root| survey.exposure[&worst.case].get(&root)).cloned().unwrap_or_default();
-    let exposure = Sample { harmful: exposure, size: survey.drawn_placements };
+    let exposure = Sample { harmful: exposure, size: survey.drawn_placements[worst.case] };
     let mut run = worst.clone();
     // A random node failure may have hit the root-cause service by chance. Target its workload explicitly, so that the
     // command also reproduces the finding with another seed.
@@ -277,15 +299,17 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let hit_if_at_risk = fraction_hit(&|run| workload_at_risk(run).is_some());
     let unpredicted: Vec<&PlannedRun> = hit_runs().filter(|run| workload_at_risk(run).is_none()).collect();
     let chances = unpredicted.iter().map(|hit| fraction_hit(&|run| run.has_same_command(hit)));
-    let chance = match size >= exposure.size && simulated.chance() > 0.0 {
+    let is_certain_if_at_risk = hit_if_at_risk >= 1.0;
+    let is_predicted = is_certain_if_at_risk && unpredicted.is_empty();
+    let chance = match size >= exposure.size.min(StoppingRule::FIRST) && simulated.chance() > 0.0 && !is_predicted {
         true => simulated.chance(),
         false => chances.fold(exposure.chance() * hit_if_at_risk, f64::max),
     };
-    let is_certain_if_at_risk = hit_if_at_risk >= 1.0;
     let predicted = if is_certain_if_at_risk { exposure } else { Sample { harmful: SortedSet::new(), ..exposure } };
     let mut impact = Impact {
         downtime_s: longest.downtime_s,
         lost_s: longest.lost_s,
+        limit: longest.limit,
         is_unfinished: longest.is_unfinished,
         until: longest.until,
         ..(*impact).clone()
@@ -296,10 +320,6 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let contributing: SortedSet<&WeaknessId> = hits.iter().flat_map(|(_, it)| &it.other_causes).collect();
     let former = [longest.cause.id.clone()].into_iter().chain(longest.diagnosed_cause.clone());
     impact.other_causes = contributing.into_iter().filter(contributes).cloned().chain(former).collect();
-    let service = cluster.graph.find(&impact.service);
-    let is_background = case.first.event == Event::SubnetCut
-        && service
-            .is_some_and(|it| !cluster.audiences[it].is_user_facing && cluster.graph.services()[it].has_default_limit);
     // Without images, a service is down only because it has no other pod.
     let kind = if impact.lacks_image && impact.cause.id.kind == Cause::SingleNatGateway {
         Cause::ImageRegistry
@@ -312,21 +332,20 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
         impact.cause.text = format!("{} has no spec.replicas, so a single replica is assumed", impact.root);
     }
     let accepted = survey.reason_to_accept(&impact);
-    let is_excluded = is_background || rests_on_assumed_replicas || case.is_secondary() && !survey.rules.fails_on_pairs;
+    let is_excluded = rests_on_assumed_replicas || case.is_secondary() && !survey.rules.fails_on_pairs;
     Some(Finding {
         counts: accepted.is_none() && !is_excluded,
         context: Context::of(&impact, &run, cluster),
         accepted,
-        is_background,
         rests_on_assumed_replicas,
         impact,
         run,
         chance,
         is_confirmed: false,
         is_isolated: hits.len() == 1 && unpredicted.len() == 1,
-        is_predicted: is_certain_if_at_risk && unpredicted.is_empty(),
+        is_predicted,
         usual_fix: None,
-        own: Evidence { simulated, predicted, is_missed: false },
+        own: Evidence { simulated, predicted, ..Evidence::default() },
         command: Evidence::default(),
     })
 }
@@ -359,7 +378,6 @@ impl Finding {
             chance: 1.0,
             is_confirmed: true,
             accepted: None,
-            is_background: false,
             rests_on_assumed_replicas: false,
             counts: true,
             is_isolated: false,

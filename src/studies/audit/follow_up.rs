@@ -21,6 +21,8 @@ const PLACEMENTS_MIN: u32 = 6;
 /// The same for a finding that can decide the verdict. Harm with a chance of 1 in 3 occurs in at most a tenth of that
 /// many placements in fewer than 1 audit of 1,000.
 const PLACEMENTS_MIN_TO_DECIDE: u32 = 36;
+/// The most placements that are drawn for a borderline finding once another has decided the verdict.
+pub(super) const DRAWS_AFTER_A_MISS_MAX: u32 = 288;
 /// A case with this many suspicious outages gets no follow-up runs, because the sample already shows how long such
 /// outages last. A large cluster reaches this count in its first placements. The value is an assumption.
 const SUSPICIOUS_OUTAGES_MAX: usize = 18;
@@ -31,11 +33,6 @@ pub(super) fn rounds(simulator: &Simulator<'_>) -> SortedSet<u32> {
         return SortedSet::from_iter([FIRST_PLACEMENTS, PLACEMENTS_MIN].map(|it| it.min(simulator.placements)));
     }
     ROUNDS.into_iter().filter(|count| *count <= simulator.placements_max).chain([simulator.placements]).collect()
-}
-
-/// Returns whether drawing more placements, without simulating them, could confirm a finding.
-pub(super) fn needs_more_placements(findings: &[Finding], count: u32) -> bool {
-    findings.iter().any(|it| it.is_predicted && is_undecided(it, &it.command.predicted, count))
 }
 
 /// Returns whether a finding could still be confirmed if `sample` grew to `count` placements.

@@ -11,11 +11,6 @@ use sim_eks::record::{DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES, Limi
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::{SimDuration, SortedSet};
 
-const SUCCESS_RATE: &str = "traffic.availability";
-
-/// An outage is near its limit if it takes at least this fraction of the limit. The value is an assumption.
-const NEAR_LIMIT_FRACTION: f64 = 0.75;
-
 /// An outage that stays within the service's downtime limit.
 #[derive(Clone, Debug)]
 pub(super) struct OutageWithinLimit {
@@ -23,6 +18,7 @@ pub(super) struct OutageWithinLimit {
     /// The same as [`Impact::root`].
     pub root: String,
     pub downtime_s: f64,
+    pub limit: Option<SimDuration>,
     pub is_near_limit: bool,
 }
 
@@ -35,7 +31,7 @@ pub(super) struct Outcome {
     pub unfinished_rollouts: Vec<usize>,
     /// The losses of synthetic requests by services that stay within their limits.
     pub dropped: Vec<Impact>,
-    /// The harm that `ekssim run` judges, and that an audit only names.
+    /// The harm that an audit only names.
     pub lesser: Vec<Impact>,
     /// The causes of the stated requests that fail in a run without faults or changes, however few they are.
     pub steady_failure_causes: Vec<WeaknessId>,
@@ -57,7 +53,6 @@ impl Outcome {
     pub fn of(model: &Model, graph: &ServiceGraph, record: &DetailedRecord) -> Outcome {
         let outcomes = RunOutcomes::of(record, model.end());
         let mut impacts = Impact::all(model, graph, record, &outcomes);
-        let lesser = impacts.extract_if(.., |impact| impact.harm == Harm::LostWork).collect();
         let is_steady = Spec::of(model).steps().next().is_none() && !has_objective(model, FAILED_REQUESTS);
         let steady_failures = match is_steady && is_positive(record, FAILED_REQUESTS) {
             true => operation_impacts(model, graph, record, FAILED_REQUESTS, Harm::LostRequests),
@@ -70,7 +65,7 @@ impl Outcome {
         let mut within_limit = outcomes.iter().filter(|(_, it)| it.limit.is_some() && !it.is_bound_to_exceed_limit());
         Outcome {
             impacts,
-            lesser,
+            lesser: Vec::new(),
             outages_within_limit: within_limit
                 .clone()
                 .filter(|(_, it)| it.down.total > SimDuration::ZERO)
@@ -114,22 +109,6 @@ impl Outcome {
         Outcome { dropped: Vec::new(), lesser: Vec::new(), undecided_service, ..self }
     }
 
-    /// Only names the partial losses of a subnet cut, unless the user has set a limit. The pods there stay Ready, so even a
-    /// well-built proxy keeps sending to them.
-    pub fn set_aside_partial_losses(&mut self, graph: &ServiceGraph, record: &DetailedRecord) {
-        let has_default_limits = |name: &str| {
-            graph
-                .find(name)
-                .map(|index| &graph.services()[index])
-                .is_some_and(|it| it.has_default_limit && it.lost_limit.is_none())
-        };
-        self.lesser
-            .extend(self.impacts.extract_if(.., |it| it.harm == Harm::LostTime && has_default_limits(&it.service)));
-        let is_partial =
-            |name: &str| record.details.service_requests.iter().any(|it| it.service == name && it.down * 2 < it.lost);
-        self.doubts.retain(|(name, _)| !(has_default_limits(name) && is_partial(name)));
-    }
-
     /// Returns only the releases that a webhook rejects. The node failure that causes it is an incident of its own.
     pub fn into_rejected_releases(mut self) -> Outcome {
         self.impacts.retain(Impact::is_blocked_by_webhook);
@@ -153,18 +132,20 @@ fn origin_of_doubt<'s>(service: &'s String, doubt: &'s LimitDoubt) -> &'s String
 
 impl OutageWithinLimit {
     fn of(service: &str, outcome: &ServiceOutcome) -> OutageWithinLimit {
-        let counted_s = outcome.counted.as_secs_f64();
         OutageWithinLimit {
             service: service.to_owned(),
             root: outcome.root.as_deref().unwrap_or(service).to_owned(),
             downtime_s: outcome.down.total.as_secs_f64(),
-            is_near_limit: outcome.limit.is_some_and(|limit| counted_s >= NEAR_LIMIT_FRACTION * limit.as_secs_f64()),
+            limit: outcome.limit,
+            is_near_limit: outcome.is_near_limit(),
         }
     }
 }
 
-/// Returns whether a run misses the objective on the success rate that a scenario with traffic gets by default.
+/// Returns whether a run misses the target on the success rate: that of `[normal_operation]`, or the default one.
 fn misses_objective_on_requests(model: &Model, record: &DetailedRecord) -> bool {
-    let rate = record.measures.iter().find(|measure| measure.name == SUCCESS_RATE).and_then(|measure| measure.value);
-    model.objectives.iter().any(|it| it.measure == SUCCESS_RATE && rate.is_some_and(|rate| !it.keeps(rate)))
+    let rate = |metric: &str| record.measures.iter().find(|measure| measure.name == metric)?.value;
+    let mut targets =
+        model.objectives.iter().filter(|it| it.measure.starts_with("traffic.") && it.measure.contains(".availability"));
+    targets.any(|it| rate(&it.measure).is_some_and(|rate| !it.keeps(rate)))
 }

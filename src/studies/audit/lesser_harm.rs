@@ -1,75 +1,31 @@
-//! Finds the harm that keeps every service within its limit, but that `ekssim run` would judge or an owner would want to
-//! know. It is named on the first screen with its fix, and does not decide.
+//! Finds the harm that no target forbids, but that an owner would want to know. It is named on the first screen with its
+//! fix, and does not decide.
 //!
-//! This file reads the runs. `configured` adds what follows from the configuration, and `guessed_calls` the public services
-//! that probably fail too.
+//! This file reads the runs: replicas that are missing for long, in over 1 in 10 placements of an incident without a target on
+//! that. `configured` adds what follows from the configuration, and `guessed_calls` the public services that probably fail too.
 //!
-//! Only `lost-egress`, `lost-spread` and zone rebalancing get a patch. Missing replicas, restarts and saturated CPU
-//! count if they occur in over 1 in 10 placements.
+//! Only `lost-egress`, `lost-spread` and zone rebalancing get a patch.
 
 mod configured;
 mod guessed_calls;
 
 use super::findings::Finding;
-use super::harm::Outcome;
-use super::schedule::{Case, PlannedRun};
+use super::schedule::PlannedRun;
 use super::survey::{Simulator, Survey};
 use super::weaknesses::Weakness;
-use crate::studies::shared::cluster_incidents::{Event, Scope};
-use crate::studies::shared::impact::{Impact, operation_impacts};
+use crate::studies::shared::cluster_incidents::Scope;
+use crate::studies::shared::impact::Impact;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::answer::Entry;
 use reports::diagnosis::Cause;
 use reports::results::audit::Harm;
 use reports::results::short_answer::Place;
 use reports::results::study_result::label::Label;
-use sim_eks::Model;
-use sim_eks::record::{DetailedRecord, SERVICE_RECOVERY};
-use sim_eks::spec::ServiceGraph;
 use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use sim_study::is_frequent;
 
-/// The objectives of the built-in scenario `steady-state`, as a metric, its highest value and the harm beyond that.
-const AT_REST: &[(&str, f64, Harm)] = &[
-    ("workload.degraded", 600.0, Harm::MissingReplicas),
-    ("pods.restarts.max", 1.0, Harm::Restarts),
-    ("memory.evicted", 0.0, Harm::Restarts),
-    ("disk.evicted", 0.0, Harm::Restarts),
-    ("cpu.saturated", 300.0, Harm::SaturatedCpu),
-];
-/// Likewise of `zone-outage`.
-const IN_FAILURE: &[(&str, f64, Harm)] = &[(SERVICE_RECOVERY, 600.0, Harm::MissingReplicas)];
 /// The most causes in the answer of an audit that passes.
 const LEADING_CAUSES: usize = 3;
-
-/// Returns the harm in one run to the services that have no other impact in `outcome`.
-pub(super) fn impacts(
-    model: &Model,
-    graph: &ServiceGraph,
-    record: &DetailedRecord,
-    case: &Case,
-    outcome: &Outcome,
-) -> Vec<Impact> {
-    let objectives = match case.first.event {
-        _ if case.second.is_some() || case.first.is_in_quiet_hour => &[],
-        Event::SteadyState => AT_REST,
-        Event::NodeFailure | Event::SpotWave | Event::ZoneOutage | Event::NatOutage => IN_FAILURE,
-        _ => &[],
-    };
-    let mut impacts = Vec::new();
-    for &(metric, most, harm) in objectives {
-        if record.measures.iter().any(|it| it.name == metric && it.value > Some(most)) {
-            impacts.extend(operation_impacts(model, graph, record, metric, harm));
-        }
-    }
-    // A dump's broken pods are defects already.
-    let is_known = |service: &String| {
-        outcome.impacts.iter().any(|it| it.service == *service)
-            || model.objects.defects.iter().any(|it| it.kind.is_status_of_pods() && it.object == *service)
-    };
-    impacts.retain(|impact| !is_known(&impact.service));
-    impacts
-}
 
 pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Finding> {
     let mut findings =
@@ -91,20 +47,13 @@ fn simulated(survey: &Survey) -> Vec<Finding> {
         }
     }
     let mut findings = Vec::new();
-    for ((case, id), found) in hits.iter() {
+    for ((case, _), found) in hits.iter() {
         let harmful: SortedSet<u32> = found.iter().map(|(run, _)| run.replication).collect();
         let (chance, (run, impact)) = (harmful.len() as f64 / placements[case].len() as f64, found[0]);
-        if is_frequent(chance) && (*case == 0 || !hits.contains_key(&(0, *id))) {
+        if is_frequent(chance) {
             let (Impact { service, harm, cause, .. }, title) = (impact, survey.cluster.cases[*case].title());
             let explanation = format!("in {title}, {service} {}: {}", harm.words().1, cause.text);
-            let objectives =
-                (if *case == 0 { AT_REST } else { IN_FAILURE }).iter().filter(|(.., beyond)| beyond == harm);
-            let suffix = if *harm == Harm::Restarts { " if measured" } else { "s" };
-            let mut run = run.clone();
-            run.sets.extend(objectives.map(|(metric, most, _)| format!("objectives+={metric}<={most}{suffix}")));
-            let fix = (*harm == Harm::LostTime)
-                .then(|| "Its pods there stay Ready. Set service_limits.time_lost to make this count".to_owned());
-            findings.push(named(survey, Impact { explanation, ..impact.clone() }, run, chance, fix));
+            findings.push(named(survey, Impact { explanation, ..impact.clone() }, run.clone(), chance, None));
         }
     }
     findings

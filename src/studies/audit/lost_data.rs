@@ -1,6 +1,6 @@
 //! Finds the stores whose only copy of the data is deleted with their pod. They serve again after a rollout, but empty.
 //!
-//! These findings do not decide the verdict, because such a store may hold nothing that must last.
+//! That fails an audit until it is accepted. A cache is no such store: `known.txt` marks it as `stateless`.
 
 use super::findings::Finding;
 use super::schedule::PlannedRun;
@@ -23,12 +23,10 @@ pub(super) fn findings(survey: &Survey) -> Vec<Finding> {
             RootCause { source, ..RootCause::new(Cause::EphemeralData, Subject::Workload(service.clone()), text) };
         let impact = Impact::without_downtime(service, Harm::LostData, cause);
         let sets = cases[case].sets_with(rollout_of(model, workload));
-        Some(Finding::observed(
-            survey,
-            impact,
-            PlannedRun { case, sets, zone: None, replication: 0, at_risk: vec![] },
-            1.0,
-        ))
+        let run = PlannedRun { case, sets, zone: None, replication: 0, at_risk: vec![] };
+        let mut finding = Finding::observed(survey, impact, run, 1.0);
+        finding.counts = finding.accepted.is_none();
+        Some(finding)
     };
     let has_ephemeral_data = |workload: &usize| Spec::of(model).workload(*workload).software().has_ephemeral_data;
     running_workloads(model).filter(has_ephemeral_data).filter_map(finding).collect()

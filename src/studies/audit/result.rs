@@ -72,8 +72,7 @@ pub(super) fn build(
     };
     data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses);
-    let has_excused = data.within_limit.iter().any(|outage| data.is_excused(outage));
-    let mut conclusion = answer::conclusion(verdict, has_excused, weaknesses, survey);
+    let mut conclusion = answer::conclusion(verdict, weaknesses, survey);
     let [deciding, others] = [true, false].map(|decides| {
         table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), fixes)
     });
@@ -97,7 +96,6 @@ pub(super) fn build(
     let mut answer = Answer::naming_verdict(judged.headline(conclusion.remove(0)), conclusion, None);
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
-    answer.extend(excused_outage(&data, verdict));
     let steady = survey.runs.iter().find(|(run, _)| run.case == 0).filter(|_| !survey.cluster.is_stand_in);
     if let Some(usd) = steady.and_then(|(_, outcome)| outcome.usd_a_month) {
         answer.add_price(sim_eks::spec::Spec::of(&survey.cluster.model), usd);
@@ -172,7 +170,7 @@ fn verdict(survey: &Survey, weaknesses: &[Weakness]) -> VerdictStatus {
 
 /// Returns the findings that would decide the verdict if they were more frequent.
 fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
-    survey.findings.iter().filter(|finding| finding.counts && !finding.is_confirmed)
+    survey.findings.iter().filter(|finding| finding.counts && !finding.is_confirmed && !finding.is_ruled_out())
 }
 
 /// Returns a doubt of one run, unless the team accepts an outage of the guessed callee behind it.
@@ -224,6 +222,7 @@ fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fi
     }
     answer.screen.not_covered = wording::main_gaps(&survey.cluster);
     model.objects.service_limits.iter().for_each(|limits| answer.screen.add_limits(limits));
+    answer.screen.add_limits_in_failovers(Spec::of(model), &|_| true);
     answer.extend(lesser_harm::entries(survey, weaknesses, is_missed));
     answer.extend(
         further_findings(weaknesses, survey, fixes)
@@ -239,38 +238,16 @@ fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fi
     );
 }
 
-/// Names the longest outage that is over its service's limit, and passes only because a default limit excuses it.
-fn excused_outage(data: &AuditData, verdict: VerdictStatus) -> Option<Entry> {
-    let excused = data.within_limit.iter().filter(|outage| data.is_excused(outage));
-    let outage = excused.max_by(|a, b| a.downtime_s.total_cmp(&b.downtime_s))?;
-    let time = reports::show_value(sim_study::Unit::Seconds, outage.downtime_s.round());
-    let text = format!(
-        "{} is down for up to {time} in {}. A default limit excuses a managed database's failover, and a stated one does not",
-        outage.service, outage.incident
-    );
-    Some(Entry::also(text).under(Topic::Down).placed(Place::answer_if(verdict != VerdictStatus::Missed)))
-}
-
 /// Describes the harm that does not decide the verdict.
 fn further_findings(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
     let others = weaknesses.iter().filter(|it| {
         !it.decides && it.accepted.is_none() && it.main().is_confirmed && (it.is_secondary || it.stays_within_limits)
     });
-    let in_background =
-        weaknesses.iter().filter(|it| it.main().is_background && it.accepted.is_none() && !it.is_secondary);
-    let stopped: SortedSet<&str> = in_background.flat_map(|weakness| weakness.services()).collect();
-    let background = (!stopped.is_empty()).then(|| {
-        let (count, names) = (counted(stopped.len(), "background service"), list(stopped.iter()));
-        format!("A subnet cut can stop {count}, which is no miss: {names}")
-    });
     let select = |harm_within_limits: Option<Harm>| -> Vec<&Weakness> {
         let harm_of = |weakness: &Weakness| weakness.stays_within_limits.then(|| weakness.main().impact.harm);
         others.clone().filter(|weakness| harm_of(weakness) == harm_within_limits).collect()
     };
-    let [pairs, drops, ephemeral] = [None, Some(Harm::LostRequests), Some(Harm::LostData)].map(select);
-    let stores = ephemeral.iter().filter_map(|weakness| weakness.id.object_name());
-    let lost_data =
-        (!ephemeral.is_empty()).then(|| format!("Data is lost whenever a pod of {} is replaced", list(stores)));
+    let [pairs, drops] = [None, Some(Harm::LostRequests)].map(select);
     let dropped = drops.first().map(|first| {
         let more = if drops.len() > 1 { format!(" ({} in all)", count_weaknesses(drops.len())) } else { String::new() };
         let question =
@@ -281,7 +258,7 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> 
         let (count, harm) = (count_weaknesses(pairs.len()), answer::describe_harm(first, survey, true));
         Entry::also(format!("Two failures, or the loss of a node group, expose {count}. {harm}")).under(Topic::Rarer)
     });
-    lost_data.into_iter().chain(background).chain(dropped).map(Entry::also).chain(rarer).collect()
+    dropped.into_iter().map(Entry::also).chain(rarer).collect()
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
@@ -335,7 +312,7 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
 }
 
 fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> data::Weakness {
-    let Finding { impact, run, is_background, is_confirmed, .. } = weakness.main();
+    let Finding { impact, is_confirmed, .. } = weakness.main();
     let with_changes = fixes.effect_on(weakness, survey);
     data::Weakness {
         name: weakness.id.name(),
@@ -343,11 +320,11 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
         title: impact.cause.text.clone(),
         effect: wording::effect(weakness, survey),
         source: locate(&impact.cause, &survey.cluster, &audit.source),
-        command: audit.command(&run.sets),
+        command: audit.command(&weakness.main().command_sets(&survey.cluster)),
         fix: wording::fix(weakness, survey, fixes),
         is_fixed: with_changes == FixEffect::Removed,
         with_changes,
-        is_background: *is_background,
+        is_background: false,
         is_rare: !is_confirmed,
         decides: weakness.decides,
         doubt: survey.cluster.prepared.policy_that_may_remove(weakness.id.kind).map(str::to_owned),
@@ -367,10 +344,10 @@ fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey
         is_unfinished: finding.impact.is_unfinished,
         chance: (finding.chance * 1e3).round() / 1e3,
         explanation: finding.impact.explanation.clone(),
-        command: audit.command(&finding.run.sets),
+        command: audit.command(&finding.command_sets(&survey.cluster)),
         weakness: weakness.id.name(),
         is_secondary: !survey.rules.fails_on_pairs && finding.context.is_secondary,
-        is_background: finding.is_background,
+        is_background: false,
         is_rare: !finding.is_confirmed,
         decides: Some(finding.decides()),
         other_causes: Vec::new(),
@@ -417,17 +394,24 @@ fn incidents(survey: &Survey) -> Vec<AuditedIncident> {
 
 fn outages_within_limit(survey: &Survey) -> Vec<OutageWithinLimit> {
     let cases = &survey.cluster.cases;
-    let mut longest: SortedMap<(usize, &str), f64> = SortedMap::new();
+    let mut longest: SortedMap<(usize, &str), &super::harm::OutageWithinLimit> = SortedMap::new();
     for (run, outcome) in survey.runs.iter().filter(|(run, _)| cases[run.case].second.is_none()) {
         for outage in &outcome.outages_within_limit {
-            let known = longest.entry((run.case, &outage.service)).or_default();
-            *known = known.max(outage.downtime_s);
+            let known = longest.entry((run.case, &outage.service)).or_insert(outage);
+            if outage.downtime_s > known.downtime_s {
+                *known = outage;
+            }
         }
     }
-    let outage = |((case, service), downtime_s): ((usize, &str), f64)| OutageWithinLimit {
-        service: service.to_owned(),
-        incident: cases[case].first.name.clone(),
-        downtime_s,
-    };
-    longest.into_iter().map(outage).collect()
+    let (graph, mut outages) = (&survey.cluster.graph, Vec::new());
+    for ((case, service), outage) in longest {
+        let usual_limit = graph.find(service).and_then(|index| graph.services()[index].limit);
+        outages.push(OutageWithinLimit {
+            service: service.to_owned(),
+            incident: cases[case].first.name.clone(),
+            downtime_s: outage.downtime_s,
+            limit_s: outage.limit.filter(|_| outage.limit != usual_limit).map(|limit| limit.as_secs_f64()),
+        });
+    }
+    outages
 }

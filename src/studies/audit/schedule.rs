@@ -3,13 +3,13 @@
 //! Each case is simulated with a few pod placements, to find the problems that do not depend on placement. Those that
 //! disrupt pods are then screened in more, because pod placement, control plane placement and timing all matter. A service is
 //! *at risk* in a run that removes its last pod, quorum or primary. More placements are added until each vulnerable
-//! service has been at risk in two runs, and each zone has had such a run. Of the nodes whose loss puts no service at
-//! risk, one per node group is tested at random. An incident that acts on no node in any placement, such as the upgrade
+//! service has been at risk in two runs, and each zone has had such a run. `runs::exposure` adds the runs for any
+//! risk that these lack. Of the other nodes, the most exposed one of each node group is tested. An incident that acts on no node in any placement, such as the upgrade
 //! of an empty NodePool, gets no runs.
 //!
 //! # Number of runs
 //!
-//! An audit draws 18 placements, or as many as `--replications` says. It skips the upgrade and loss of a group that
+//! An audit draws at least 36 placements. It skips the upgrade and loss of a group that
 //! never has a node, and the Spot wave without Spot nodes.
 //!
 //! An incident runs in this many placements:
@@ -31,13 +31,15 @@
 //! then starts in one placement.
 
 use super::survey::Cluster;
+use crate::StoppingRule;
+use crate::runs::exposure::{Loss, Risk, RunId, next_run};
+use crate::runs::placement::{InstancesInUse, Placement};
 use crate::studies::shared::cluster_incidents::{
-    Event, Incident, InstancesInUse, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of,
-    rollout_of, running_workloads,
+    Event, Incident, Kind, Scope, groups_with_nodes, node_failure_in, node_failure_of, rollout_of, running_workloads,
 };
 use scenarios::audience::is_application;
 use sim_eks::plan::ZoneId;
-use sim_eks::run::ServingPod;
+use sim_eks::spec::ServingPod;
 use sim_kernel::{SortedMap, SortedSet};
 
 /// The number of placements in which every case is simulated.
@@ -174,14 +176,16 @@ impl PlannedRun {
 }
 
 impl Schedule {
-    /// Chooses the runs of the case at `index`. It runs in the first `screened` placements. With `is_exhaustive`, no run is left out.
+    /// Chooses the runs of the case at `index`. It runs in the first `screened` placements. No run is left out of the first
+    /// `exhaustive` ones.
     pub fn of(
         cluster: &Cluster,
         index: usize,
         placements: &[Placement],
         screened: u32,
-        is_exhaustive: bool,
+        exhaustive: Option<u32>,
     ) -> Schedule {
+        let is_exhaustive = exhaustive.is_some();
         let mut schedule = Schedule { runs: Vec::new(), exposure: SortedMap::new() };
         let mut simulated: SortedMap<usize, u32> = SortedMap::new();
         let mut zones_with_risk: SortedSet<Option<ZoneId>> = SortedSet::new();
@@ -192,8 +196,11 @@ impl Schedule {
         let first_placements = if lacks_new_nodes && is_large && screened <= FIRST_PLACEMENTS { 1 } else { screened };
         let in_use = InstancesInUse::of(placements);
         let can_affect = |scope| is_exhaustive || cluster.cases[index].can_affect(scope, &in_use);
+        let (mut others, mut losses) = (SortedMap::<RunId, PlannedRun>::new(), Vec::new());
         for (replication, placement) in (0..).zip(placements) {
-            for (run, is_targeted) in possible_runs(cluster, index, (replication, placement), &can_affect) {
+            let runs = possible_runs(cluster, index, (replication, placement), &can_affect);
+            losses.push(Vec::from_iter(runs.iter().map(|(run, _)| loss_in(run, placement, cluster))));
+            for (failure, (run, is_targeted)) in runs.into_iter().enumerate() {
                 for (service, _) in &run.at_risk {
                     schedule.exposure.entry(*service).or_default().insert(replication);
                 }
@@ -202,14 +209,39 @@ impl Schedule {
                 };
                 // The zones are not alike: one may have the only NAT gateway, or the only nodes that fit.
                 let is_new_zone = !run.at_risk.is_empty() && zones_with_risk.insert(run.zone);
-                let is_first = replication < first_placements && !is_targeted;
-                if is_exhaustive || is_first || is_new_zone || run.at_risk.iter().any(is_new) {
+                let is_first = replication < first_placements && !is_targeted || Some(replication) < exhaustive;
+                if is_first || replication < StoppingRule::FIRST && (is_new_zone || run.at_risk.iter().any(is_new)) {
                     run.at_risk.iter().for_each(|(service, _)| *simulated.entry(*service).or_default() += 1);
                     schedule.runs.push(run);
+                } else {
+                    others.insert((replication, failure), run);
                 }
             }
         }
+        let risks = if cluster.cases[index].is_secondary() { Vec::new() } else { Risk::all(&losses) };
+        while let Some(id) = next_run(&risks, placements.len() as u32, &|id| !others.contains_key(&id)) {
+            schedule.runs.extend(others.remove(&id));
+        }
         schedule
+    }
+
+    /// Returns the services that some run of a case puts at risk in a placement.
+    pub fn services_at_risk(
+        cluster: &Cluster,
+        index: usize,
+        placement: &Placement,
+    ) -> impl Iterator<Item = usize> + use<> {
+        let runs = possible_runs(cluster, index, (0, placement), &|_| true);
+        runs.into_iter().flat_map(|(run, _)| run.at_risk).map(|(service, _)| service)
+    }
+}
+
+fn loss_in(run: &PlannedRun, placement: &Placement, cluster: &Cluster) -> Loss {
+    match run.zone.filter(|_| matches!(cluster.cases[run.case].first.event, Event::ZoneOutage | Event::SubnetCut)) {
+        Some(zone) if !cluster.cases[run.case].first.is_in_quiet_hour => {
+            Loss::of(placement, (&cluster.model, &cluster.graph), &[zone], &|_| false)
+        }
+        _ => Loss::of_services(run.at_risk.iter().map(|(service, _)| *service).collect()),
     }
 }
 
@@ -224,7 +256,7 @@ fn possible_runs(
     let (case, model) = (&cluster.cases[index], &*cluster.model);
     let run = |sets, zone, at_risk| PlannedRun { case: index, sets, zone, replication, at_risk };
     let at_risk_from = |is_lost: &dyn Fn(&ServingPod) -> bool| -> Vec<(usize, usize)> {
-        let at_risk = cluster.judged_services().filter(|(_, service)| placement.puts_at_risk(service, is_lost));
+        let at_risk = cluster.judged_services().filter(|(_, service)| placement.pods.puts_at_risk(service, is_lost));
         at_risk.map(|(index, service)| (index, service.members[0])).collect()
     };
     let whole = |at_risk| vec![(run(case.sets(), None, at_risk), false)];
@@ -279,7 +311,7 @@ fn at_risk_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, V
     for (index, service) in cluster.judged_services() {
         let Some(pod) = placement.busiest_node_of(service) else { continue };
         let can_preempt = lowest_priority.is_some_and(|lowest| model.priority(pod.workload) > lowest);
-        if can_preempt || placement.puts_at_risk(service, &|other| other.node == pod.node) {
+        if can_preempt || placement.pods.puts_at_risk(service, &|other| other.node == pod.node) {
             by_node.entry(pod.node).or_default().push((index, pod));
         }
     }

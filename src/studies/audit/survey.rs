@@ -6,16 +6,18 @@ use super::harm::Outcome;
 use super::progress::Progress;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
 use super::{
-    dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches, spread_decay, well_built_service,
+    dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches, run_targets, spread_decay,
+    well_built_service,
 };
 use crate::runs::Runner;
+use crate::runs::placement::{Drawer, InstancesInUse, Placement};
 use crate::runs::prepared_cluster::PreparedCluster;
 use crate::runs::run_source::with_metric_collection;
 use crate::runs::trial::{Task, default_test_count};
 use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::{
-    Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
-    incidents_of, rollout_of, running_workloads,
+    Event, Kind, SCENARIO, Scope, ZONE_OUTAGE, drawer_of, groups_with_nodes, incidents_of, rollout_of,
+    running_workloads,
 };
 use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::fixes::derivation::with_workloads;
@@ -77,7 +79,7 @@ pub(super) struct Simulator<'a> {
     pub progress: &'a Progress<'a>,
     /// What a confirmation is limited to. `None` for the runs that the result counts.
     pub focus: Option<&'a Focus>,
-    /// The initial number of pod placements to sample.
+    /// The number of pod placements in which an incident is screened.
     pub placements: u32,
     /// The number of placements after which `ekssim run` stops with an inconclusive verdict.
     pub placements_max: u32,
@@ -107,7 +109,7 @@ pub(super) struct Survey {
     pub runs: Vec<(PlannedRun, Outcome)>,
     /// All harm that was seen, however rarely.
     pub findings: Vec<Finding>,
-    /// The findings of [`dropped_requests`], [`lost_data`] and [`lesser_harm`], which do not decide.
+    /// The findings of [`dropped_requests`] and [`lesser_harm`], which do not decide.
     pub dropped: Vec<Finding>,
     /// The findings that would count, but for a gap in the input.
     pub set_aside: Vec<Finding>,
@@ -120,8 +122,8 @@ pub(super) struct Survey {
     pub test_counts: SortedMap<usize, u32>,
     /// The exposure of each case, as in [`Schedule::exposure`].
     pub exposure: SortedMap<usize, SortedMap<usize, SortedSet<u32>>>,
-    /// The number of placements that `exposure` covers.
-    pub drawn_placements: u32,
+    /// For each case, the number of placements that `exposure` covers.
+    pub drawn_placements: Vec<u32>,
     /// The number of initial pod placements. A finding that occurs in all of them is confirmed without further runs.
     pub first_placements: u32,
     /// The number of placements in which the incidents that disrupt pods were simulated.
@@ -247,10 +249,6 @@ impl Simulator<'_> {
             if incident.event == Event::WebhookNodeFailure {
                 outcome = outcome.into_rejected_releases();
             }
-            if incident.event == Event::SubnetCut {
-                outcome.set_aside_partial_losses(&graph, &record);
-            }
-            outcome.lesser.extend(lesser_harm::impacts(&model, &graph, &record, &cluster.cases[run.case], &outcome));
             if incident.is_in_quiet_hour {
                 let is_scaled_in = |index| {
                     model.objects.replicas_outside_quiet_hour.contains_key(&cluster.model.workload_full_name(index))
@@ -270,6 +268,11 @@ impl Simulator<'_> {
             if incident.event == Event::ZoneOutageAfterRollout {
                 outcome = spread_decay::own_harm(outcome, incident, cluster);
             }
+            let beyond_targets = run_targets::impacts(&model, &graph, &record, &cluster.cases[run.case], &outcome);
+            match run_targets::decide_in(&cluster.cases[run.case]) && cluster.has_application {
+                true => outcome.impacts.extend(beyond_targets),
+                false => outcome.lesser = beyond_targets,
+            }
             outcomes.push(outcome);
             self.progress.finish_run();
             on_run();
@@ -281,7 +284,8 @@ impl Simulator<'_> {
 impl Survey {
     /// Simulates every incident and every pair.
     pub fn run(cluster: &Cluster, simulator: &Simulator<'_>, preview: Preview<'_>) -> Result<Survey, StudyError> {
-        let placements = draw_placements(&cluster.model, simulator.placements, simulator.runner)?;
+        let drawer = drawer_of(&cluster.model, simulator.runner.options.seed)?;
+        let placements = drawer.draw_all(0..drawer.first_count.max(simulator.placements), simulator.runner)?;
         let in_use = InstancesInUse::of(&placements);
         let empty = groups_with_nodes(&cluster.model)
             .filter(|(index, _)| !simulator.is_exhaustive && !in_use.has_group(*index));
@@ -297,7 +301,7 @@ impl Survey {
             impossible: SortedMap::new(),
             test_counts: SortedMap::new(),
             exposure: SortedMap::new(),
-            drawn_placements: simulator.placements,
+            drawn_placements: vec![placements.len() as u32; cluster.cases.len()],
             first_placements: FIRST_PLACEMENTS.min(simulator.placements),
             empty_groups: empty.map(|(_, group)| group.name.clone()).collect(),
             skips_spot_wave: !simulator.is_exhaustive
@@ -313,15 +317,16 @@ impl Survey {
             survey.screen(&placements, SCREENED_PLACEMENTS, simulator)?;
             survey.show(preview);
         }
-        survey.follow_up(simulator, preview)?;
+        survey.follow_up(&drawer, simulator, preview)?;
         let is_about_to_pass = simulator.focus.is_none() && !survey.findings.iter().any(Finding::decides);
         if is_about_to_pass && survey.screened_placements < simulator.placements {
             survey.screen(&placements, simulator.placements, simulator)?;
-            survey.follow_up(simulator, preview)?;
+            survey.follow_up(&drawer, simulator, preview)?;
         }
         margins::add_findings(&mut survey, simulator)?;
         survey.findings.extend(super::idle_cron_jobs::findings(&survey, simulator));
-        survey.dropped = [dropped_requests::findings(&survey), lost_data::findings(&survey)].concat();
+        survey.findings.extend(lost_data::findings(&survey));
+        survey.dropped = dropped_requests::findings(&survey);
         survey.dropped.extend(lesser_harm::findings(&survey, simulator));
         Ok(survey.without_findings_of_missing_input())
     }
@@ -365,7 +370,8 @@ impl Survey {
             if is_first || can_decide && case.needs_screening(disrupted.contains(&index)) {
                 let count = simulator.focus.map_or(Some(count), |focus| focus.placements.get(&index).copied());
                 let Some(count) = count else { continue };
-                let mut schedule = Schedule::of(cluster, index, placements, count, simulator.is_exhaustive);
+                let exhaustive = simulator.is_exhaustive.then_some(simulator.placements);
+                let mut schedule = Schedule::of(cluster, index, placements, count, exhaustive);
                 if let Some(Focus { reach, .. }) = simulator.focus {
                     let is_reached =
                         |(service, _): &(usize, usize)| reach.has(&cluster.graph.services()[*service].name);
@@ -396,28 +402,46 @@ impl Survey {
     }
 
     /// Adds runs until each finding is confirmed or dismissed, and updates `findings`.
-    fn follow_up(&mut self, simulator: &Simulator<'_>, preview: Preview<'_>) -> Result<(), StudyError> {
+    fn follow_up(
+        &mut self,
+        drawer: &Drawer,
+        simulator: &Simulator<'_>,
+        preview: Preview<'_>,
+    ) -> Result<(), StudyError> {
         for count in follow_up::rounds(simulator) {
-            let found = findings::smallest(self);
-            if count > self.drawn_placements && follow_up::needs_more_placements(&found, count) {
-                self.draw_more_placements(count, simulator)?;
-            }
-            let done = self.runs.len();
+            let (found, done) = (findings::smallest(self), self.runs.len());
             self.simulate(&follow_up::runs(self, &found, count, simulator), simulator)?;
             self.show(preview.filter(|_| self.runs.len() > done));
         }
         self.findings = findings::smallest(self);
+        while simulator.focus.is_none() && self.draw_more_placements(drawer, simulator)? {
+            self.findings = findings::smallest(self);
+        }
         Ok(())
     }
 
-    /// Extends `exposure` to `count` pod placements for every case, without simulating the incidents.
-    fn draw_more_placements(&mut self, count: u32, simulator: &Simulator<'_>) -> Result<(), StudyError> {
-        let placements = draw_placements(&self.cluster.model, count, simulator.runner)?;
-        for index in 0..self.cluster.cases.len() {
-            self.exposure.insert(index, Schedule::of(&self.cluster, index, &placements, 0, false).exposure);
+    /// Doubles the placements of the cases whose chance of harm they can still decide, without simulating them. Returns
+    /// whether there are any.
+    fn draw_more_placements(&mut self, drawer: &Drawer, simulator: &Simulator<'_>) -> Result<bool, StudyError> {
+        // Once the verdict is known, another weakness is worth less time.
+        let is_missed = self.findings.iter().any(Finding::decides);
+        let count_max =
+            if is_missed { drawer.count_max.min(follow_up::DRAWS_AFTER_A_MISS_MAX) } else { drawer.count_max };
+        let undecided = self.findings.iter().filter(|it| it.needs_more_draws()).map(|it| it.run.case);
+        let cases = SortedSet::from_iter(undecided.filter(|case| self.drawn_placements[*case] < count_max));
+        let Some(drawn) = cases.iter().map(|case| self.drawn_placements[*case]).min() else { return Ok(false) };
+        let count = (2 * drawn).min(count_max);
+        let placements = drawer.draw_all(drawn..count, simulator.runner)?;
+        for case in cases {
+            let exposure = self.exposure.entry(case).or_default();
+            for (replication, placement) in (drawn..).zip(&placements) {
+                for service in Schedule::services_at_risk(&self.cluster, case, placement) {
+                    exposure.entry(service).or_default().insert(replication);
+                }
+            }
+            self.drawn_placements[case] = count.max(self.drawn_placements[case]);
         }
-        self.drawn_placements = count;
-        Ok(())
+        Ok(true)
     }
 
     /// Returns the zones in which a case runs. A case without a zonal fault has one entry.
@@ -428,7 +452,7 @@ impl Survey {
     /// Returns the findings that would count if their manifests stated a single replica.
     pub fn assumed_findings(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|it| {
-            let is_excluded = it.is_background || it.context.is_secondary && !self.rules.fails_on_pairs;
+            let is_excluded = it.context.is_secondary && !self.rules.fails_on_pairs;
             it.rests_on_assumed_replicas && it.accepted.is_none() && !is_excluded
         })
     }

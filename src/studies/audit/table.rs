@@ -25,7 +25,7 @@ pub(super) fn entries<'w>(weaknesses: impl Iterator<Item = Described<'w>>, fixes
     for (weakness, described) in weaknesses {
         let is_asked = !described.is_fixed && fixes.question_for(weakness).is_some();
         let is_changed = matches!(described.with_changes, data::FixEffect::Removed | data::FixEffect::Improved);
-        let standing = [weakness.is_secondary, described.is_background, described.is_rare, weakness.accepted.is_some()];
+        let standing = [weakness.is_secondary, described.is_rare, weakness.accepted.is_some()];
         let key = (weakness.id.kind, weakness.is_user_facing(), is_changed, is_asked, standing);
         match entries.iter_mut().find(|(known, _)| *known == key) {
             Some((_, entry)) => entry.push((weakness, described)),

@@ -35,9 +35,9 @@ pub(super) struct Weakness {
 }
 
 /// Orders findings by what keeps them from deciding the verdict. Those that decide come first.
-fn standing(finding: &Finding) -> [bool; 5] {
+fn standing(finding: &Finding) -> [bool; 4] {
     let is_secondary = finding.context.is_secondary;
-    [!finding.decides(), !finding.is_confirmed, is_secondary, finding.is_background, finding.accepted.is_some()]
+    [!finding.decides(), !finding.is_confirmed, is_secondary, finding.accepted.is_some()]
 }
 
 /// Returns the seconds of downtime that a finding is worth, averaged over the placements.

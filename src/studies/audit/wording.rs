@@ -172,7 +172,6 @@ fn why_no_patch(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
             );
         }
         () if !weakness.decides && main.impact.cause.id.kind.is(Role::Margin) => ", because the margin does not decide",
-        () if main.is_background => ", because no public service is known to need it. Set its limit to make it count",
         () if main.rests_on_assumed_replicas => {
             return Some(format!("state its replica count, with --set deployments.{}.replicas=N", main.impact.root));
         }
@@ -190,8 +189,6 @@ pub(super) fn main_gaps(Cluster { model, margins, .. }: &Cluster) -> Vec<String>
     let overload = (!model.has_traffic()).then(|| "overload (no traffic is stated)".to_owned());
     let margins =
         unjudged_resources(model, margins).map(|it| format!("margins of {it} (ekssim snapshot measures them)"));
-    let has_latency_target = model.objectives.iter().any(|it| it.measure.starts_with("traffic.latency."));
-    let overload = overload.or(has_latency_target.then(|| "latency targets (ekssim run judges them)".to_owned()));
     let others = ["slow or partial failures", "invalid or bad releases"];
     reports::diagnosis::scope::unevaluated_policies(&model.objects)
         .into_iter()

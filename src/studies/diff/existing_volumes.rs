@@ -4,7 +4,8 @@
 //! If the input does not give a volume's zone, the old cluster is started with it in each zone in turn. The zones in which
 //! its pod runs are the possible ones.
 
-use crate::studies::shared::cluster_incidents::Placement;
+use crate::runs::placement::Placement;
+use crate::studies::shared::cluster_incidents::drawer_of;
 use crate::studies::shared::reach::Reach;
 use sim_eks::Model;
 use sim_eks::objects::VolumeClaim;
@@ -131,7 +132,7 @@ fn start_with(claims: &[VolumeClaim], models: [&Model; 2]) -> Option<[Placement;
     let [before, after] = models.map(|model| {
         let mut model = model.clone();
         bind(claims, &mut model);
-        Placement::draw(&Arc::new(model), 1, 0).ok()
+        drawer_of(&Arc::new(model), 1).and_then(|drawer| drawer.draw(0)).ok()
     });
     Some([before?, after?])
 }

@@ -16,7 +16,7 @@ use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use super::table_lines::ComparedMetric;
 use crate::StoppingRule;
 use crate::runs::Runner;
-use crate::studies::shared::cluster_incidents::{Event, Exposure, FailureDomain, draw_placements};
+use crate::studies::shared::cluster_incidents::{Event, Exposure, FailureDomain, drawer_of};
 use sim_study::StudyError;
 
 /// The replications after which a clear difference, or the lack of any, can end an incident.
@@ -44,14 +44,21 @@ impl FirstLook {
         if !reach.has_event(Event::NodeUpgrade, &models[1]) {
             return Ok(Some(FirstLook(needed)));
         }
-        let later = draw_placements(&models[1], StoppingRule::FIRST, runner)?;
-        let earlier =
-            reach.affects_failures().then(|| draw_placements(&models[0], StoppingRule::FIRST, runner)).transpose()?;
+        let draw = |model| drawer_of(model, runner.options.seed)?.draw_all(0..StoppingRule::FIRST, runner);
+        let later = draw(&models[1])?;
+        let earlier = reach.affects_failures().then(|| draw(&models[0])).transpose()?;
         let (earlier, old_graph) = earlier.as_ref().map_or((&later, &graphs[1]), |earlier| (earlier, &graphs[0]));
         let former_names = super::renames::former_names([&models[0], &models[1]]);
         for service in graphs[1].services().iter().filter(|service| !service.is_dependency) {
-            let Some(old) = old_graph.find(former_names.get(&service.name).unwrap_or(&service.name)) else { continue };
+            let old = old_graph.find(former_names.get(&service.name).unwrap_or(&service.name));
             for (domain, needed) in DOMAINS.into_iter().zip(&mut needed) {
+                let Some(old) = old else {
+                    // A new service was never at risk before.
+                    if later.iter().any(|it| it.exposure(service, domain).is_down) {
+                        *needed = StoppingRule::FIRST;
+                    }
+                    continue;
+                };
                 let before = earlier.iter().map(|it| it.exposure(&old_graph.services()[old], domain));
                 let pairs: Vec<_> = before.zip(later.iter().map(|it| it.exposure(service, domain))).collect();
                 if service.is_judged && is_at_risk_more_often(&pairs, NOISE_DEVIATIONS) {

@@ -18,6 +18,8 @@ pub(super) struct GrowingCluster {
     pub workloads: WorkloadLimits,
     /// The number of runs for each growth, if the user has set it.
     pub stated_runs: Option<u32>,
+    /// The runs of each growth if the user states none; `None` to go by the number of pods.
+    pub usual_runs: Option<u32>,
     /// Whether it is the cluster after a fix.
     pub is_changed: bool,
     /// The sizes that were computed, by the bits of the growth. Every tier asks for the same ones.
@@ -36,6 +38,7 @@ impl GrowingCluster {
             data_plane,
             workloads,
             stated_runs: None,
+            usual_runs: None,
             is_changed: false,
             sizes: Mutex::default(),
         }

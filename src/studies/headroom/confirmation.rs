@@ -78,7 +78,8 @@ pub(super) fn leave_out_other_limits(model: &mut Model) {
 }
 
 pub(super) fn default_runs(cluster: &GrowingCluster, pods: u64) -> u32 {
-    if cluster.model.has_traffic() { 1 } else { (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32 }
+    let by_pods = (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32;
+    cluster.usual_runs.unwrap_or(if cluster.model.has_traffic() { 1 } else { by_pods })
 }
 
 /// Returns whether a growing workload must be spread evenly. Other pods can then fill the zone that it needs, so chance
@@ -94,6 +95,8 @@ fn has_required_spread(cluster: &GrowingCluster) -> bool {
 struct Search<'s> {
     cluster: &'s GrowingCluster,
     runner: &'s Runner<'s>,
+    /// The growth that decides the verdict.
+    required: f64,
     works: f64,
     fails: Option<(f64, Harm)>,
     estimate: Option<f64>,
@@ -102,7 +105,12 @@ struct Search<'s> {
 
 impl Search<'_> {
     fn simulate(&mut self, growth: f64) -> Result<(), StudyError> {
-        let Some(task) = task(self.cluster, growth, self.runner.options) else { return Ok(()) };
+        let Some(mut task) = task(self.cluster, growth, self.runner.options) else { return Ok(()) };
+        if growth == self.required {
+            // Fewer replications must not pass a growth that the usual number fails.
+            let runs = default_runs(self.cluster, self.cluster.size_at(growth).pods).max(task.max_runs());
+            task = task.with_exact_runs(runs);
+        }
         let trial = self.runner.run_task(&task)?;
         let mut harm = Harm::of(&trial);
         // A run can end just while an autoscaler moves pods. Those that have met a limit are still Pending later.
@@ -139,7 +147,7 @@ pub(super) fn correct(
 ) -> Result<Vec<Sample>, StudyError> {
     let Some(largest) = largest_simulated(cluster, horizon) else { return Ok(Vec::new()) };
     let estimate = limits.iter().filter(|limit| shows_in_runs(limit)).find_map(|limit| limit.breaks_at);
-    let mut search = Search { cluster, runner, works: 1.0, fails: None, estimate, samples: Vec::new() };
+    let mut search = Search { cluster, runner, required, works: 1.0, fails: None, estimate, samples: Vec::new() };
     if !cluster.is_changed {
         search.simulate(1.0)?;
     }

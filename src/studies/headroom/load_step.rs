@@ -66,7 +66,12 @@ impl<'s> SteppedCluster<'s> {
     }
 
     fn takes(&self, factor: f64, runs: u32) -> Result<bool, StudyError> {
-        Ok(missed_target(&self.run(self.model_with_step(factor), runs)?).is_none())
+        self.takes_in_exactly(factor, self.cluster.stated_runs.unwrap_or(runs))
+    }
+
+    fn takes_in_exactly(&self, factor: f64, runs: u32) -> Result<bool, StudyError> {
+        let task = Task::new(&Arc::new(self.model_with_step(factor)), self.runner.options);
+        Ok(missed_target(&self.runner.run_task(&task.with_exact_runs(runs))?).is_none())
     }
 
     /// Returns whether further runs take a step that the first one has taken.
@@ -90,7 +95,11 @@ impl<'s> SteppedCluster<'s> {
     fn search(&self, reach: f64, mut fails: f64, required: Option<f64>, runs: u32) -> Result<(f64, bool), StudyError> {
         let mut works = 1.0_f64;
         if let Some(required) = required.filter(|it| *it <= reach && *it < fails) {
-            *(if self.takes(required, runs)? { &mut works } else { &mut fails }) = required;
+            // Fewer replications must not pass a step that the usual number fails.
+            let is_checked_further = self.cluster.stated_runs.is_some_and(|it| it < default_runs(&self.cluster));
+            let takes = self.takes(required, runs)?
+                && (!is_checked_further || self.takes_in_exactly(required, CONFIRMING_RUNS)?);
+            *(if takes { &mut works } else { &mut fails }) = required;
         }
         let passed = works;
         let settled = self.cluster.growing.settled_replicas(&self.cluster.model);

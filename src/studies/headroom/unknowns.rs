@@ -89,7 +89,7 @@ impl Unknowns {
             if cluster.stated_runs.is_some_and(|runs| runs < usual_runs) {
                 unknowns
                     .caveats
-                    .push("With so few replications, a placement that fails sooner can go unseen".to_owned());
+                    .push("With so few replications, the limits beyond the required growth can be too high".to_owned());
             }
         }
         unknowns.checks.extend(unmeasured_hpas(study, limits, nearest));

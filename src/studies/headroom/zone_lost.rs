@@ -45,7 +45,8 @@ impl ZoneLost {
         remove_pods_of_a_zone(&mut model);
         remove_nodes_of_a_zone(&mut model);
         let runs = confirmation::default_runs(today, today.size_at(1.0).pods).min(RUNS_MAX);
-        let left = GrowingCluster::new(&model, model.clone()).with_stated_runs(today.stated_runs.or(Some(runs)));
+        let mut left = GrowingCluster::new(&model, model.clone()).with_stated_runs(today.stated_runs);
+        left.usual_runs = Some(runs);
         let horizon = if nearest.is_some_and(Limit::is_known) { reach.min(study.horizon()) } else { study.horizon() };
         let required = if study.requires_zone_loss { study.required_growth.min(horizon) } else { 1.0 };
         let mut limits = left.estimate_limits(horizon);

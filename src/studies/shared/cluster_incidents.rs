@@ -2,15 +2,13 @@
 //!
 //! An incident is a list of `--set` arguments for [`SCENARIO`], so `ekssim run` can repeat it. Each has a fixed
 //! severity: a zone, NAT gateway, registry or the API fails for 30 minutes, a database fails over, and a component
-//! is restarted. `placements` and `exposure` tell which services an incident can take down in a given placement
-//! of the pods.
+//! is restarted. `exposure` tells how much of a service one failure can take down.
 
 mod exposure;
-mod placements;
 
 pub(crate) use exposure::{Exposure, FailureDomain};
-pub(crate) use placements::{InstancesInUse, Placement, draw_placements};
 
+use crate::runs::placement::Drawer;
 use scenarios::audience::is_application;
 use scenarios::quiet_hour::{QUIET_HOUR, replica_floors};
 use sim_eks::Model;
@@ -19,7 +17,9 @@ use sim_eks::plan::NodeGroup;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::DRAIN_BLOCKERS;
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::SimDuration;
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::StudyError;
+use std::sync::Arc;
 
 /// The built-in scenario to which incidents are added. It has service limits, but no faults or changes.
 pub const SCENARIO: &str = "incidents/audit";
@@ -137,7 +137,7 @@ impl Event {
             Event::FargatePatch => "EKS evicts the pods on Fargate",
             Event::ControlPlaneUpgrade => "EKS replaces the API servers",
             Event::Consolidation => "the autoscaler removes underused nodes",
-            Event::NodeFailure => "one node stops without warning",
+            Event::NodeFailure => "the worst node stops without warning",
             Event::SpotWave => "EC2 reclaims all Spot Instances",
             Event::ZoneOutage => "one zone loses power for 30m",
             Event::ZoneOutageAfterRollout => "workloads replace their pods, and then one zone loses power",
@@ -272,12 +272,17 @@ pub(crate) fn incidents_of(model: &Model, graph: &ServiceGraph) -> Vec<Incident>
     all
 }
 
+/// Prepares to draw the placements that the incidents of a cluster find.
+pub(crate) fn drawer_of(model: &Arc<Model>, seed: u64) -> Result<Drawer, StudyError> {
+    Drawer::new(model, seed, SimTime::ZERO + model.warm_up + INCIDENT_DELAY)
+}
+
 /// Returns the `--set` argument that stops the node with the most pods of a workload.
 pub(crate) fn node_failure_of(model: &Model, workload: usize) -> String {
     format!("faults+=node.stop,deployment={}", model.workload_full_name(workload))
 }
 
-/// Returns the `--set` argument that stops a random node.
+/// Returns the `--set` argument that stops the worst node.
 pub(crate) fn node_failure_in(group: Option<&NodeGroup>) -> String {
     let group = group.map_or_else(String::new, |group| format!(",node_group={}", group.name));
     format!("faults+=node.stop,count=1{group}")

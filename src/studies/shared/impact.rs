@@ -21,6 +21,8 @@ pub(crate) struct Impact {
     pub service: String,
     pub harm: Harm,
     pub downtime_s: f64,
+    /// The service's limit in that run.
+    pub limit: Option<sim_kernel::SimDuration>,
     /// The time lost, if that exceeds a limit and the downtime does not.
     pub lost_s: Option<f64>,
     pub is_unfinished: bool,
@@ -113,6 +115,7 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         harm: if outage.downtime.is_partial_loss() { Harm::LostTime } else { Harm::Outage },
         lost_s: outage.downtime.exceeded_lost_limit.map(|_| outage.downtime.lost.as_secs_f64()),
         downtime_s: outage.downtime.down.as_secs_f64(),
+        limit: outage.downtime.limit,
         is_unfinished: outage.downtime.is_down_at_end,
         until: outage
             .downtime
@@ -150,7 +153,7 @@ pub(crate) fn operation_impacts(
             _ => part.workload.as_ref(),
         });
         let named = name.and_then(|name| (0..model.workload_count()).find(|it| model.workload_full_name(*it) == *name));
-        let workload = named.or(updated).or(served.filter(|_| harm == Harm::LostRequests));
+        let workload = named.or(updated).or(served.filter(|_| matches!(harm, Harm::LostRequests | Harm::SlowRequests)));
         let service = workload.filter(|it| *it < model.deployments.len()).and_then(|it| graph.services_of(it).first());
         let service = match (service, name, part.map(|part| &part.subject)) {
             (_, Some(name), _) if harm == Harm::LostWork || harm == Harm::StrandedPods && named.is_none() => {
@@ -171,10 +174,10 @@ pub(crate) fn operation_impacts(
         Impact::without_downtime(service, harm, cause)
     };
     let Some(main) = diagnosis.main_cause() else { return vec![impact(None)] };
-    let others = diagnosis
-        .causes()
-        .into_iter()
-        .filter(|it| !matches!(harm, Harm::BlockedOperation | Harm::MissingReplicas) && it.cause != main.cause);
+    let others = diagnosis.causes().into_iter().filter(|it| {
+        !matches!(harm, Harm::BlockedOperation | Harm::MissingReplicas | Harm::SlowRequests | Harm::LostAccess)
+            && it.cause != main.cause
+    });
     let others: Vec<&Part> = others.filter(|it| !it.is_ordinary).flat_map(|it| it.parts).collect();
     main.parts.iter().chain(&others).map(|part| impact(Some(part))).collect()
 }
@@ -237,6 +240,7 @@ impl Impact {
             service,
             harm,
             downtime_s: 0.0,
+            limit: None,
             lost_s: None,
             is_unfinished: false,
             until: None,

@@ -82,7 +82,7 @@ fn find(name: &str, model: &Model) -> Result<(String, Vec<String>), String> {
         ("node-expiry", _) => drain(kind, target, model, |group| group.pool.is_some()),
         ("quiet-hour", None) if replica_floors(model).is_empty() => Err(lacks(name)),
         ("quiet-hour", None) => single("the HPAs' minimum", QUIET_HOUR),
-        ("node-failure" | "node-lost", None) => single("the failure of a random node", &node_failure_in(None)),
+        ("node-failure" | "node-lost", None) => single("the failure of the worst node", &node_failure_in(None)),
         ("node-failure" | "node-lost", Some(target)) => {
             let workload = workloads(Some(target), model)?[0];
             single(

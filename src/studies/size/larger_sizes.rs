@@ -156,7 +156,7 @@ impl SearchState<'_> {
         };
         let family = self.families.entry(candidate.family_id).or_default();
         if !family.largest.as_ref().is_some_and(is_known) {
-            let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(runs);
+            let task = Task::new(&candidate.model, self.runner.options).with_verdict_after(runs);
             family.largest = Some((largest, self.runner.run_task(&task.without_case_details())?));
         }
         Ok(())
@@ -259,7 +259,7 @@ impl SearchState<'_> {
 
     /// Returns a task that runs a size `runs` times, or less often if more than a tenth of that number fail.
     fn task_until_it_fails_often(&self, at: usize, runs: u32) -> Task {
-        let task = Task::new(&self.candidate_states[at].candidate.model, self.runner.options).with_exact_runs(runs);
+        let task = Task::new(&self.candidate_states[at].candidate.model, self.runner.options).with_verdict_after(runs);
         FailingRuns::limit(task, &self.metrics_exempt_from_failures(at))
     }
 

@@ -82,7 +82,7 @@ fn blocked_rollout_gets_a_free_setting_from_every_command() {
                  [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}\n";
     let (dir, result) = audit_of(&[NODES, &WEB.replace("replicas: 1", "replicas: 3"), apart]);
     assert_eq!([offered(&result, "max_unavailable=1"), offered(&result, "desired")], [[true, false], [false; 2]]);
-    assert_eq!(weakness(&result, "pod-affinity:default/web")["with_changes"], "removed");
+    assert_eq!(weakness(&result, "pod-affinity:default/web")["with_changes"], "improved");
     for command in ["advise", "run"] {
         let (_, out, _) = dir.run(&format!(
             "{command} incidents/audit -f all.yaml --change deployment.update,deployment=web --replications 6"

@@ -9,29 +9,31 @@ use serde_json::Value;
 const NODES: &str = "[network]\nnat = 'HighlyAvailable'\naccess = 'public-and-private'\n[cluster]\nregion = 'eu-west-1'\n\
                      [[cluster.node_groups]]\nname = 'general'\ndesired = 6\nmax = 9\nprivate = true\n";
 const PUBLIC: &str = "[[load_balancers]]\nname = 'web'\n";
-const HEALTHY_WEB: &str = "replicas = 3\nzone_skew = 1\npdb_max_unavailable = '1'\n";
+const SPREAD: &str =
+    "topology_spread = [{ topology_key = 'topology.kubernetes.io/zone', node_taints_policy = 'Honor' }]\n";
 
 /// Returns clusters whose harm depends on the placement, each with its name and its healthy twin.
 fn clusters() -> Vec<(&'static str, String, String)> {
     let web = |nodes: &str, keys: &str, rest: &str| format!("{nodes}[[deployments]]\nname = 'web'\n{keys}{rest}");
+    let healthy_web = format!("replicas = 3\n{SPREAD}pdb_max_unavailable = '1'\n");
     let limit = "[service_limits]\nother = '10m'\n";
     let one_nat = NODES.replace("HighlyAvailable", "Single").replace("public-and-private", "public");
     let spot = format!("{NODES}[[cluster.node_groups]]\nname = 'spot'\ndesired = 6\nspot = true\n");
     let slow = "readiness_initial_delay = '90s'\n";
     let on_demand = "node_selector = { 'eks.amazonaws.com/nodegroup' = 'general' }\n";
-    let pair = format!("replicas = 2\nzone_skew = 1\n{slow}");
+    let pair = format!("replicas = 2\n{SPREAD}{slow}");
     let protected = format!("{pair}pdb_max_unavailable = '1'\n");
     let quorum =
         "replicas = 3\nkind = 'StatefulSet'\nvolume = '1Gi'\navailability = 'quorum'\npdb_max_unavailable = '1'\n";
     let gathered = "preferred_nodes = ['50: topology.kubernetes.io/zone in eu-west-1a,eu-west-1b']\n";
     vec![
-        ("subnet cut", web(NODES, "replicas = 1\n", limit), web(NODES, HEALTHY_WEB, limit)),
-        ("one NAT gateway", web(&one_nat, "replicas = 1\n", ""), web(NODES, "replicas = 1\n", "")),
+        ("subnet cut", web(NODES, "replicas = 1\n", limit), web(NODES, &healthy_web, limit)),
+        ("one NAT gateway", web(&one_nat, &healthy_web, ""), web(NODES, &healthy_web, "")),
         ("no budget", web(NODES, &pair, PUBLIC), web(NODES, &protected, PUBLIC)),
         (
             "Spot",
             web(&spot, &format!("replicas = 1\n{slow}"), "[service_limits]\nother = '3m'\n"),
-            web(&spot, &format!("{HEALTHY_WEB}{on_demand}"), limit),
+            web(&spot, &format!("{healthy_web}{on_demand}"), limit),
         ),
         ("quorum", web(NODES, &format!("{quorum}{gathered}"), ""), web(NODES, &format!("{quorum}zone_skew = 1\n"), "")),
     ]

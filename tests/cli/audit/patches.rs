@@ -73,7 +73,8 @@ fn problem_is_on_the_screen_only_with_its_remedy() {
     let [problems, remedies] = ["Why", "Do"].map(|heading| numbered(&screen, heading));
     assert!(!problems.is_empty() && problems.len() == remedies.len(), "{screen}");
     for (problem, remedy) in problems.iter().zip(&remedies) {
-        assert!(remedy.starts_with(if problem.contains("NAT") { "Add a NAT" } else { "Run 2 replicas" }), "{screen}");
+        let pairs = [("NAT", "Add a NAT"), ("Single replica", "Run 2 replicas"), ("emptyDir", "Give it a persistent")];
+        assert!(pairs.iter().any(|(cause, fix)| problem.contains(cause) && remedy.starts_with(fix)), "{screen}");
     }
 }
 

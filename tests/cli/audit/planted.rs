@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 const PUBLIC: &str = "[[load_balancers]]\nname = \"NAME\"\n";
-const SPREAD: &str = "replicas = 3\nzone_skew = 1\n";
+const SPREAD: &str = "replicas = 3\ntopology_spread = [{ topology_key = \"topology.kubernetes.io/zone\", node_taints_policy = \"Honor\" }]\n";
 const ON_OWN_NODES: &str = "node_selector = { team = \"NAME\" }\ntolerations = [\"team=NAME:NoSchedule\"]\n";
 const OWN_GROUP: &str =
     "[[cluster.node_groups]]\nname = \"NAME\"\nlabels = { team = \"NAME\" }\ntaints = [\"team=NAME:NoSchedule\"]\n";
@@ -128,7 +128,8 @@ fn healthy_cluster(cluster: usize) -> String {
     for index in 0..2 + draw(cluster, "services", 4) {
         let [replicas, cpu] = ["replicas", "cpu"].map(|purpose| draw(cluster, &format!("{purpose}{index}"), 4));
         toml += &format!(
-            "[[deployments]]\nname = \"app{index}\"\nreplicas = {}\ncpu = \"{}m\"\nzone_skew = 1\npdb_max_unavailable = \"1\"\n",
+            "[[deployments]]\nname = \"app{index}\"\nreplicas = {}\ncpu = \"{}m\"\n\
+             topology_spread = [{{ topology_key = \"topology.kubernetes.io/zone\", node_taints_policy = \"Honor\" }}]\npdb_max_unavailable = \"1\"\n",
             3 + replicas,
             100 + 50 * cpu
         );

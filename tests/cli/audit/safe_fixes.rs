@@ -65,14 +65,11 @@ fn lone_worker_keeps_its_toleration() {
 
 #[test]
 #[ignore = "slow"]
-fn background_service_decides_in_the_subnet_cut_only_with_its_own_limit() {
+fn background_service_decides_in_the_subnet_cut_as_it_does_in_a_run() {
     let cluster = healthy_with("[[deployments]]\nname = 'mailer'\nreplicas = 1\n");
-    let (code, result) = audit_of(&cluster, "--replications 1");
-    let found = weakness(&result, "single-replica:default/mailer");
-    assert_eq!((code, &found["decides"], &found["is_background"]), (0, &false.into(), &true.into()));
-    assert!(!result["remedies"].to_string().contains("mailer"), "{}", result["remedies"]);
+    assert_eq!(audit_of(&cluster, "--set service_limits.other=none --replications 1").0, 0);
 
-    let (code, result) = audit_of(&cluster, "--set service_limits.other=10m --replications 1");
+    let (code, result) = audit_of(&cluster, "--replications 1");
     assert_eq!((code, deciding(&result)), (99, vec!["single-replica:default/mailer"]));
     assert!(!result["remedies"].to_string().contains("mailer.replicas"), "{}", result["remedies"]);
     assert!(result["questions"][0]["set"].to_string().contains("mailer.replicas=2"), "{}", result["questions"]);

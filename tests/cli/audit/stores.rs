@@ -98,13 +98,13 @@ fn sole_instance_gets_a_standby_in_its_custom_resource() {
 
 #[test]
 #[ignore = "slow"]
-fn data_on_an_empty_dir_is_a_finding_that_does_not_decide() {
+fn data_on_an_empty_dir_is_a_finding_that_decides() {
     let manifest = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {replicas: 1, template: {spec: {\
         containers: [{name: db, image: 'mysql:8', volumeMounts: [{name: data, mountPath: /var/lib/mysql}]}], \
         volumes: [{name: data, emptyDir: {}}]}}}\n";
     let result = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 1");
-    assert_eq!(weakness(&result, "ephemeral-data:default/db").map(|it| &it["decides"]), Some(&false.into()));
+    assert_eq!(weakness(&result, "ephemeral-data:default/db").map(|it| &it["decides"]), Some(&true.into()));
     let missed = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 1 --set service_limits.other=1m");
     let headline = missed["short_answer"]["conclusion"][0].to_string();
-    assert!(headline.contains("default/db can lose data for lack of a volume"), "{headline}");
+    assert!(headline.contains("can lose data for lack of a volume"), "{headline}");
 }

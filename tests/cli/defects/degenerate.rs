@@ -55,7 +55,7 @@ fn measured_value_that_conflicts_with_a_stated_one_is_left_out_with_a_warning() 
 #[test]
 #[ignore = "slow"]
 fn healthy_cluster_is_met_with_an_odd_number_of_api_servers() {
-    for options in ["-f api.toml", "--set api_server.count=1", "--set control_plane.tier=4xl"] {
+    for options in ["-f api.toml", "--set api_server.count=3", "--set control_plane.tier=4xl"] {
         let result = result_of(&dir_with_api_servers(1), &format!("{AUDIT} cluster.yaml in.json {options}"));
         assert_eq!(result["verdict"], "met", "{options}: {}", result["answer"]);
     }

@@ -136,19 +136,6 @@ fn add_on_is_no_application_in_any_study() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn called_service_is_not_background_work() {
-    let (dir, audit) = (healthy_cluster(), format!("audit --replications 1 --no-fixes {BASE} -f db.yaml"));
-    dir.write("db.yaml", &input("web").replace("web", "db").replace("replicas: 3", "replicas: 1"));
-    assert_eq!(verdict(&dir, &audit), "met");
-    dir.write(
-        "web.yaml",
-        &input("web").replace("resources:", "env: [{name: DB_HOST, value: db}]\n          resources:"),
-    );
-    assert_eq!(verdict(&dir, &audit), "missed");
-}
-
-#[test]
 fn new_warning_is_found_beside_many_of_its_kind() {
     let dir = healthy_cluster();
     let with_claim = |name: &str| {

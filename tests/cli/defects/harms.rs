@@ -189,11 +189,11 @@ fn insight_in_error_blocks_only_the_upgrade_that_it_is_about() {
 #[ignore = "slow"]
 fn shared_nat_gateway_is_on_the_first_screen_with_its_fix() {
     let dir = dir_with(&shop(&[]));
-    assert!(!says(&result_of(&dir, AUDIT), "Use a NAT gateway in each zone"));
+    assert!(result_of(&dir, AUDIT)["verdict"] == "met");
     dir.write("cluster.yaml", &CLUSTER.replace("HighlyAvailable", "Single"));
-    let (code, screen, _) = dir.run(&format!("{AUDIT} --brief"));
-    assert_eq!(code, 0, "{screen}");
-    assert!(Vec::from_iter(screen.split_whitespace()).join(" ").contains("Use a NAT gateway in each zone"), "{screen}");
+    let (code, screen, _) = dir.run(&format!("{} --brief", AUDIT.replace(" --no-fixes", "")));
+    assert_eq!(code, 99, "{screen}");
+    assert!(Vec::from_iter(screen.split_whitespace()).join(" ").contains("Add a NAT gateway in each zone"), "{screen}");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn always_unschedulable_pods_are_not_blamed_on_the_fault() {
 #[test]
 fn met_verdict_mentions_always_unschedulable_pods() {
     let text = summary_headline(&format!(
-        "deployments = [{UNSCHEDULABLE_WORKLOAD}]\nobjectives = {{ 'api.availability' = '>= 10%' }}"
+        "service_limits = false\ndeployments = [{UNSCHEDULABLE_WORKLOAD}]\nobjectives = {{ 'api.availability' = '>= 10%' }}"
     ));
     assert_contains_all(&text, &["MET", "unhealthy: 4 pods of shop/web"]);
 }

@@ -41,7 +41,7 @@ const RESOLVER_OUTAGE: Incident =
     Incident { step: "[[faults]]\nkind = \"dns.upstream_loss\"\nduration = \"5m\"\n", in_audit: None, in_year: None };
 
 const APP: &str = "default/app";
-const SPREAD: &str = "replicas = 3\nzone_skew = 1\n";
+const SPREAD: &str = "replicas = 3\ntopology_spread = [{ topology_key = \"topology.kubernetes.io/zone\", node_taints_policy = \"Honor\" }]\n";
 const IN_ONE_ZONE: &str = "replicas = 3\nnode_selector = { \"topology.kubernetes.io/zone\" = \"eu-west-1b\" }\n";
 const STATEFUL: &str = "kind = \"StatefulSet\"\nvolume = \"1Gi\"\n";
 const QUORUM: &str = "availability = \"quorum\"\npdb_max_unavailable = \"1\"\n";
@@ -61,7 +61,8 @@ const SLOW_UNDER_TRAFFIC: &str = "service_time = \"1s\"\npre_stop = \"60s\"\nter
 const BEHIND_ALB: &str = "[[load_balancers]]\nname = \"app\"\n";
 /// This one ends in the table of the call. The pods of a failed node stay endpoints for minutes.
 const CALLS_STALE_ENDPOINTS: &str = "[parameters]\n\"node_lifecycle.grace_period\" = \"4m\"\n\
-    [[deployments]]\nname = \"backend\"\nreplicas = 3\nzone_skew = 1\n\
+    [[deployments]]\nname = \"backend\"\nreplicas = 3\n\
+    topology_spread = [{ topology_key = \"topology.kubernetes.io/zone\", node_taints_policy = \"Honor\" }]\n\
     [[calls]]\nfrom = \"app\"\nto = \"backend\"\nconnections = \"per-request\"\n";
 
 pub const NO_SERVING_POD: Case = Case { healthy: &[SPREAD], weak: &[IN_ONE_ZONE], origin: APP, incident: ZONE_OUTAGE };
@@ -117,7 +118,7 @@ pub const NO_HEALTHY_TARGET: Case = Case {
 
 pub const OVERLOADED: Case = Case {
     healthy: &[SPREAD, "workers = 4\n", SLOW_UNDER_TRAFFIC],
-    weak: &[SPREAD, "workers = 1\n", SLOW_UNDER_TRAFFIC],
+    weak: &["replicas = 3\nzone_skew = 1\nworkers = 1\n", SLOW_UNDER_TRAFFIC],
     origin: APP,
     incident: ZONE_OUTAGE_WITH_TRAFFIC,
 };

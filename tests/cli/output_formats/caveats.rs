@@ -170,7 +170,7 @@ fn lower_latency_with_more_failed_requests_is_not_an_improvement() {
     let hasty = simulation.set("traffic.web.timeout=50ms").set("variants=null").set("base=null").run().expect("a run");
     let sentences: Vec<String> = hasty.headline().iter().map(reports::Sentence::told).collect();
     assert!(
-        sentences.iter().any(|text| text.starts_with("MISSED: 1 objective; too few requests are served")),
+        sentences.iter().any(|text| text.starts_with("MISSED: 1 of 2 objectives; too few requests are served")),
         "{sentences:?}"
     );
 }

@@ -20,13 +20,14 @@ fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
 
 #[test]
 #[ignore = "slow"]
-fn downtime_over_a_limit_is_marked_if_it_is_excused() {
-    let failover = "run failover . --replications 2 --sensitivity off";
-    let excused = screen(failover);
-    assert!(excused.starts_with("MET") && excused.contains("which is excused"), "{excused}");
-    assert!(!excused.contains("peak.toml"), "a scenario file says nothing about the verdict: {excused}");
+fn failover_is_judged_by_the_limit_that_is_printed() {
+    let (failover, raised) =
+        ("run failover . --replications 2 --sensitivity off", "a public service that needs it has 3m");
+    let by_default = screen(failover);
+    assert!(by_default.starts_with("MET") && by_default.contains(raised), "{by_default}");
+    assert!(!by_default.contains("peak.toml"), "a scenario file says nothing about the verdict: {by_default}");
     let stated = screen(&format!("{failover} --set service_limits.public=30s"));
-    assert!(stated.starts_with("MISSED") && !stated.contains("excused"), "{stated}");
+    assert!(stated.starts_with("MISSED") && !stated.contains(raised), "{stated}");
 }
 
 #[test]
@@ -34,7 +35,7 @@ fn downtime_over_a_limit_is_marked_if_it_is_excused() {
 fn sweep_that_misses_everywhere_gives_the_cause() {
     let screen = screen("sweep zone-outage.toml . nodes=6,9 --replications 2");
     assert!(
-        screen.contains("Why With nodes=9, the target for \"recovery time\" is missed: nodes cannot reach"),
+        screen.contains("Why With nodes=9, a service's limit on downtime is missed: shop/payments has"),
         "{screen}"
     );
 }

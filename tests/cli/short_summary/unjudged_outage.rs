@@ -6,6 +6,7 @@ use crate::support::TestDir;
 /// The only target is about node capacity, which the other two nodes have.
 const SCENARIO: &str = r#"
 duration = "12m"
+service_limits = false
 cluster.node_groups = [{ name = "main", instance_type = "m5.xlarge", desired = 3 }]
 deployments = [{ name = "web", replicas = 1, spread_zones = true }]
 load_balancers = [{ name = "web" }]
@@ -52,6 +53,7 @@ fn met_without_an_outage_or_within_a_limit_asks_for_nothing() {
 fn outage_through_a_dependency_counts_too() {
     let scenario = r#"
 duration = "8m"
+service_limits = false
 cluster.node_groups = [{ name = "main", instance_type = "m5.xlarge", desired = 3 }]
 deployments = [{ name = "web", replicas = 3 }]
 calls = [{ from = "web", to = "db" }]

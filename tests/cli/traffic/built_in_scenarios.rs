@@ -104,7 +104,8 @@ fn example_in_the_manual_meets_its_objectives() {
     let example = manual.split("```").find_map(|block| block.strip_prefix("toml")).expect("an example");
     let plan = super::load_inline_scenario(example, "").expect("a plan");
     let result = run(&plan);
-    assert_eq!(plan.objectives.iter().filter(|it| it.keeps(result.metric(&it.measure))).count(), 2);
+    let stated = plan.objectives.iter().filter(|it| it.share_of_runs.is_none());
+    assert_eq!(stated.filter(|it| it.keeps(result.metric(&it.measure))).count(), 2);
 }
 
 #[test]

@@ -86,7 +86,7 @@ fn outlasts_services(report: &Report, effect: &Estimate) -> bool {
     let down = Vec::from_iter(radius.down.iter().filter(|it| !it.is_brief()));
     let is_public = |name: &String| radius.users.iter().any(|it| it.is_public && it.name == *name);
     let harm_s = effects::harm_s(&report.findings, effect);
-    report.plan.objectives.is_empty()
+    crate::diagnosis::verdict::limits::states_no_objective(report.spec())
         && !effect.name.starts_with("workload.")
         && down.iter().all(|it| !is_public(&it.name) && harm_s > effects::WORSE_HARM_FACTOR * it.downtime_s)
 }
@@ -129,6 +129,10 @@ pub(crate) fn describe_result(report: &Report, judgement: &Judgement) -> String 
         (_, Some([_, high])) if (1..*runs).contains(missed) => {
             let bound = if estimate.unit == Unit::Count && high <= 1.0 { "" } else { "up to " };
             with_value(&format!("{bound}{}", show(estimate.unit, high))) + &format!(" in {missed} of {runs} runs")
+        }
+        _ if judgement.decision.failed_runs.is_some() && (1..*runs).contains(missed) => {
+            with_value(&format!("more than {}", show(estimate.unit, objective.threshold)))
+                + &format!(" in {missed} of {runs} runs")
         }
         _ if clause::has_best_possible_value(&estimate) => clause::clause_with_mean(&estimate),
         _ => with_value(&value) + if is_spread(&estimate) && !is_pooled { " on average" } else { "" },

@@ -8,6 +8,7 @@ use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::effect_metrics::effect_metric_names;
 use crate::diagnosis::explaining_run::run_explaining_verdict;
 use crate::diagnosis::variants::survivor_bias;
+use crate::diagnosis::verdict::limits::states_no_objective;
 use crate::diagnosis::{Report, Verdict};
 use crate::results::numbers::without_interval;
 use crate::results::study_result::label::Label;
@@ -77,14 +78,16 @@ pub(super) fn unjudged_harm(report: &Report) -> Vec<Entry> {
     unjudged.map(|event| Label::Caveat.entry(format!("in one run, {}. No objective judges that", event.text))).collect()
 }
 
+pub(super) fn cause_of_first_effect(report: &Report) -> Vec<Entry> {
+    let first = effect_estimates(report).into_iter().next();
+    first.map(|it| explanation::metric_diagnosis_sentences(report, &it.name)).unwrap_or_default()
+}
+
 /// Returns the sentences of a run without objectives: the effects of its faults and changes, the cause of the first
 /// effect, and a sentence for each variant.
 pub(super) fn sentences_without_objectives(report: &Report) -> Vec<Entry> {
     let effects = describe_effects(report, &[]).map(|text| Label::Effects.entry(text));
-    let reasons = effect_estimates(report)
-        .first()
-        .map(|first| explanation::metric_diagnosis_sentences(report, &first.name))
-        .unwrap_or_default();
+    let reasons = cause_of_first_effect(report);
     let variants = report.variants.iter().map(|found| variant_sentence(report, found, &[]));
     effects
         .into_iter()
@@ -162,7 +165,7 @@ pub(crate) fn effect_estimates(report: &Report) -> Vec<&Estimate> {
         })
         .collect();
     found.compact_sort_by_key(|estimate| estimate.mean == Some(if estimate.better == Better::Up { 1.0 } else { 0.0 }));
-    if report.plan.objectives.is_empty()
+    if states_no_objective(report.spec())
         && !report.schedule().is_empty()
         && let Some(worst) = worst_harm(report, &found)
     {

@@ -39,7 +39,9 @@ impl<'r> Focus<'r> {
     pub fn infer(report: &'r Report, verdict: &'r Verdict) -> Focus<'r> {
         let deciding = verdict.deciding().first().copied();
         let has_steps = !report.schedule().is_empty();
-        let effect = headline::effect_estimates(report).into_iter().next().filter(|_| has_steps || deciding.is_none());
+        let effect = headline::effect_estimates(report).into_iter().next().filter(|_| {
+            has_steps || deciding.is_none() || crate::diagnosis::verdict::limits::states_no_objective(report.spec())
+        });
         let objective_metric = deciding.map(|first| first.objective.measure.as_str());
         let effect_metric = effect.map(|effect| effect.name.as_str());
         let is_met = deciding.is_none_or(|first| first.outcome == VerdictStatus::Met);

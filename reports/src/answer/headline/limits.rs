@@ -36,6 +36,9 @@ pub(crate) fn describe_unmet_limits(spec: Spec<'_>, radius: &BlastRadius, outcom
                 "over 10 % of the requests to {name} fail for up to {time}, too few to count as downtime"
             ));
         }
+        if let Some(drawn) = radius.drawn.as_ref().filter(|_| undecided.is_empty()) {
+            return Some(format!("{} can go down in pod placements that were not simulated", drawn.service));
+        }
         let verb = if undecided.len() == 1 { "is" } else { "are" };
         let when = match undecided.first()? {
             first if first.never_ran => "even before the fault",
@@ -139,13 +142,6 @@ pub(crate) fn describe_met_limits(limits: &LimitResults, users: &[ServiceFigures
             longest_downtime(&paused),
             describe_limit_status(only)
         ),
-        _ if paused.iter().any(|it| it.limit_s.is_some_and(|limit| it.downtime_s > limit)) => {
-            format!(
-                "{} pause for {}, which is excused in a database's failover",
-                name_or_count(&paused),
-                longest_downtime(&paused)
-            )
-        }
         _ => format!("{} pause for {}, which their limits allow", name_or_count(&paused), longest_downtime(&paused)),
     }
 }
@@ -153,7 +149,6 @@ pub(crate) fn describe_met_limits(limits: &LimitResults, users: &[ServiceFigures
 fn describe_limit_status(service: &ServiceResult) -> &'static str {
     match service.limit_s {
         None => "and has no limit",
-        Some(limit) if service.downtime_s > limit => "which is excused in a database's failover",
         Some(_) => "within its limit",
     }
 }

@@ -123,13 +123,16 @@ fn add_measured_effect(answer: &mut ShortAnswer, paired: &PairedRuns<'_>, is_abo
 
 /// Adds a feedback loop behind a further missed target, because the harm then outlasts the fault.
 pub(super) fn add_loop_of_other_miss(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
-    let others = verdict.deciding().into_iter().skip(1).filter(|it| it.outcome == VerdictStatus::Missed);
+    let is_missed = verdict.outcome() == Some(VerdictStatus::Missed);
+    let others =
+        verdict.objectives.iter().filter(|it| is_missed && it.objective.decides() && it.outcome != VerdictStatus::Met);
     for diagnosis in others.filter_map(|it| Diagnosis::find(&report.diagnoses, &it.objective.measure)) {
         let Some(text) = diagnosis.causes().iter().find(|it| it.is_notable_loop()).map(|it| it.text().to_owned())
         else {
             continue;
         };
-        let stated = answer.problems.iter().map(|it| &it.title).chain(answer.remarks.iter().map(|it| &it.text));
+        let remarks = answer.remarks.iter().filter(|it| it.place == Place::Answer);
+        let stated = answer.problems.iter().map(|it| &it.title).chain(remarks.map(|it| &it.text));
         if !stated.into_iter().any(|it| it.to_lowercase().contains(&text.to_lowercase())) {
             return answer.add(Topic::Cause, Place::Answer, text);
         }

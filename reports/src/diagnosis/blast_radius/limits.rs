@@ -35,7 +35,7 @@ pub struct ServiceResult {
     pub is_public: bool,
     /// The worst status in any run.
     pub status: LimitStatus,
-    /// The limit in seconds; `None` if the service has none.
+    /// The limit in seconds, in the worst run; `None` if the service has none.
     pub limit_s: Option<f64>,
     /// The downtime in seconds after the worst zone failure, averaged over the affected pod placements.
     pub downtime_s: f64,
@@ -118,10 +118,9 @@ impl<'a> CountedOutages<'a> {
             super::is_comparable_outage(outage.downtime.down.as_secs_f64(), longest.as_secs_f64())
         };
         all.retain(|it| it.downtime.status == status && (status == LimitStatus::Over || is_comparable(it)));
-        let placements = placement_count(zones, all.iter().map(|outage| outage.replication).min()?);
-        if all.iter().any(|outage| outage.replication < placements) {
-            all.retain(|outage| outage.replication < placements);
-        }
+        let has_shared = all.iter().any(|outage| is_in_every_zone(zones, outage.replication));
+        all.retain(|outage| !has_shared || is_in_every_zone(zones, outage.replication));
+        let placements = placement_count(zones, has_shared);
         let mut by_placement = BTreeMap::new();
         for outage in &all {
             let known = by_placement.entry(outage.replication).or_insert(*outage);
@@ -139,10 +138,14 @@ impl<'a> CountedOutages<'a> {
 }
 
 /// Returns the number of placements that count for a harm. Some zones can have more runs than others. Only the
-/// replications that every zone has count, unless the first one with the harm is not among them.
-pub(super) fn placement_count(zones: &[ZoneRuns<'_>], first_harmed: u32) -> u32 {
+/// replications that every zone has count, if the harm `is_shared` by one of them.
+pub(super) fn placement_count(zones: &[ZoneRuns<'_>], is_shared: bool) -> u32 {
     let counts = zones.iter().map(|zone| zone.impacts.run_count);
-    counts.clone().min().filter(|shared| first_harmed < *shared).or(counts.max()).unwrap_or(0)
+    if is_shared { counts.min() } else { counts.max() }.unwrap_or(0)
+}
+
+pub(super) fn is_in_every_zone(zones: &[ZoneRuns<'_>], replication: u32) -> bool {
+    zones.iter().all(|zone| zone.impacts.downtimes_by_replication.contains_key(&replication))
 }
 
 impl LimitResults {
@@ -173,6 +176,10 @@ impl ServiceResult {
     /// Returns whether the service stays within its limit and works again in less than [`super::BlastRadius::BRIEF_S`].
     pub(crate) fn is_brief(&self) -> bool {
         self.status == LimitStatus::Within && self.downtime_s < super::BlastRadius::BRIEF_S && !self.is_unfinished
+    }
+
+    pub(crate) fn is_longer_than_limit(&self) -> bool {
+        self.limit_s.is_some_and(|limit| self.downtime_s > limit)
     }
 
     /// Returns whether the downtime must be shown as a lower bound: the run ended first, or only the lack of a bound
@@ -209,8 +216,7 @@ fn summarize(model: &Model, counted: &CountedOutages<'_>) -> ServiceResult {
     let longest = outages.iter().map(|it| it.downtime.down).fold(down, SimDuration::max);
     let downtime_s = counted.mean_s(|it| it.down);
     let lost_limit = outages.iter().find_map(|outage| outage.downtime.exceeded_lost_limit);
-    let lost_limit =
-        lost_limit.filter(|_| limit.is_none_or(|limit| downtime_s <= (limit + worst.downtime.excused).as_secs_f64()));
+    let lost_limit = lost_limit.filter(|_| limit.is_none_or(|limit| downtime_s <= limit.as_secs_f64()));
     let all_zones: BTreeSet<&str> = outages.iter().filter_map(|outage| outage.zone.zone).collect();
     let callers: BTreeSet<&String> = outages.iter().flat_map(|outage| &outage.downtime.probably_affected).collect();
     let root = root_of(model, worst);

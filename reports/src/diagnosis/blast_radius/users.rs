@@ -1,7 +1,7 @@
 //! What the users of each service feel, over all runs. The figures of one service are means of the same runs, so they agree
 //! with each other, and with what [`super::LimitResults`] says about its outage.
 
-use super::limits::{CountedOutages, placement_count};
+use super::limits::{CountedOutages, is_in_every_zone, placement_count};
 use super::{BlastRadius, ZoneRuns, is_comparable_outage};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
@@ -142,9 +142,9 @@ fn runs_with_loss<'a>(runs: &[Run<'a>], zones: &[ZoneRuns<'_>]) -> (Vec<&'a Serv
     let harmed = runs
         .iter()
         .filter(|it| most_s < BlastRadius::BRIEF_S || is_comparable_outage(it.requests.lost.as_secs_f64(), most_s));
-    let first = harmed.clone().map(|run| run.replication).min().unwrap_or(0);
-    let (placements, mut worst) = (placement_count(zones, first), SortedMap::new());
-    for run in harmed.filter(|run| run.replication < placements || first >= placements) {
+    let has_shared = harmed.clone().any(|run| is_in_every_zone(zones, run.replication));
+    let (placements, mut worst) = (placement_count(zones, has_shared), SortedMap::new());
+    for run in harmed.filter(|run| !has_shared || is_in_every_zone(zones, run.replication)) {
         let known: &mut &ServiceRequests = worst.entry(run.replication).or_insert_with(|| run.requests);
         let [new, old] = [run.requests, *known].map(|it| (it.lost, it.timing.map(|timing| timing.slow)));
         if new > old {
@@ -164,7 +164,7 @@ fn usual_doubt(runs: &[Run<'_>], zones: &[ZoneRuns<'_>]) -> Option<LimitDoubt> {
         }
     }
     let (usual, _) = lost_s.iter().max_by(|a, b| a.1.total_cmp(b.1))?;
-    (doubted.len() as f64 >= DOUBTED_FRACTION_MIN * f64::from(placement_count(zones, 0))).then(|| (*usual).clone())
+    (doubted.len() as f64 >= DOUBTED_FRACTION_MIN * f64::from(placement_count(zones, true))).then(|| (*usual).clone())
 }
 
 fn means_of(service: &GraphService, runs: &[&ServiceRequests], placements: u32) -> ServiceFigures {

@@ -678,8 +678,8 @@ causes! {
         label: "no AMI for the version",
     }
     EvictedWork("evicted-work", Rollouts, Root) {
-        meaning: "A Job or bare pod loses its work when its pod is evicted or lost, because it has no retry left. This \
-            does not decide an audit.",
+        meaning: "A Job or bare pod loses its work when its pod is evicted or lost, because it has no retry left. That \
+            fails an audit if a simulated incident does it.",
         fix: "Run it as a Job with enough retries, or whose `podFailurePolicy` ignores `DisruptionTarget`. Against a node \
             autoscaler, annotate the pods with `do-not-disrupt` or `safe-to-evict: false`.",
         remedies: &[ProtectWorkFromKarpenter, ProtectWorkFromClusterAutoscaler, RetryAfterDisruption],
@@ -804,8 +804,7 @@ causes! {
         traits: &[IndependentOfNodes],
     }
     EphemeralData("ephemeral-data", Stores, Root) {
-        meaning: "A database or broker keeps its only copy of the data in its pod, so every replacement starts empty. \
-            This does not decide an audit.",
+        meaning: "A database or broker keeps its only copy of the data in its pod, so every replacement starts empty.",
         fix: "Give it a persistent volume, or accept the weakness if the data need not last.",
         remedies: &[],
         traits: &[IndependentOfNodes],
@@ -912,7 +911,7 @@ causes! {
             decides whether an object works. That gives OPEN.",
         fix: "Correct or add the input that the message names. If you have judged it yourself, accept it.",
         remedies: &[],
-        by_hand: "correct or complete that input, or accept it by the name that ekssim check gives",
+        by_hand: "correct or complete that input",
     }
     Unresolved("unresolved", Defects, Defect) {
         meaning: "A public route leads to something that is not simulated, or passes a proxy whose pods are unknown. \

@@ -3,6 +3,7 @@
 use super::miss::{ASSUMED_MAXIMUM, ASSUMED_RATE, UNMAPPED_METRIC};
 use super::{Judged, Miss, judge};
 use crate::diagnosis::blast_radius::BlastRadius;
+use crate::diagnosis::run_warnings::is_unfinished_change;
 use crate::diagnosis::scope::Gap;
 use crate::diagnosis::{Cause, Diagnosis, Judgement, Report, RunWarning, Subject, judge_all};
 use crate::results::VerdictStatus;
@@ -82,6 +83,10 @@ impl Evidence {
         evidence.of_runs = worst_verdict(objectives.clone().map(|it| it.outcome));
         evidence.assumes_replicas = !radius.assumed_replicas.is_empty();
         evidence.gaps.extend(warnings.iter().filter_map(Gap::of_warning));
+        if spec.objects().service_limits.is_some() {
+            let unfinished = warnings.iter().filter(|it| is_unfinished_change(it) && it.configuration.is_none());
+            evidence.gaps.extend(unfinished.map(|it| Gap::UnfinishedChange { text: it.text.clone() }));
+        }
         // A miss needs no doubt, and the first service stands for the others.
         let mut services = radius.users.iter().filter(|_| evidence.of_runs != Some(VerdictStatus::Missed));
         evidence.gaps.extend(

@@ -1,6 +1,8 @@
-//! Finds the runs that did not ask the scenario's question: a fault had no effect, or the load was not delivered.
+//! Finds the runs that did not ask the scenario's question: a fault had no effect, the load was not delivered, or nothing
+//! judges the harm.
 
 use super::RunWarning;
+use crate::diagnosis::verdict::limits::states_no_objective;
 use crate::results::numbers::show;
 use crate::results::summary;
 use sim_eks::fault::Layer;
@@ -9,10 +11,11 @@ use sim_eks::record::{EventKind, TimelineEvent};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Plan, Record};
 use sim_kernel::{SimTime, SortedMap, SortedSet};
-use sim_study::{Findings, NOT_SERVED_S, Unit};
+use sim_study::{Estimate, Findings, NOT_SERVED_S, Unit};
 
 const FAULT_WITHOUT_EFFECT_KIND: &str = "fault_without_effect";
 const UNDELIVERED_LOAD_KIND: &str = "undelivered_load";
+const UNJUDGED_OUTAGE_KIND: &str = "unjudged_outage";
 /// The fraction of the stated load below which it counts as not delivered. The value is an assumption.
 const DELIVERED_FRACTION_MIN: f64 = 0.9;
 /// The number of pods that may still await their replacement when a healthy run ends. The value is an assumption.
@@ -39,6 +42,7 @@ impl RunWarning {
         let faults = faults_without_effect(spec, records).into_iter().map(|text| (FAULT_WITHOUT_EFFECT_KIND, text));
         let loads = undelivered_churn(spec.plan(), findings).into_iter().chain(unserved_requests(spec, findings));
         let all = faults.chain(loads.map(|text| (UNDELIVERED_LOAD_KIND, text)));
+        let all = all.chain(unjudged_api_outage(spec, findings).map(|text| (UNJUDGED_OUTAGE_KIND, text)));
         all.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
     }
 
@@ -47,14 +51,26 @@ impl RunWarning {
         self.kind == UNDELIVERED_LOAD_KIND
     }
 
+    pub(crate) fn is_unjudged_outage(&self) -> bool {
+        self.kind == UNJUDGED_OUTAGE_KIND
+    }
+
     pub(crate) fn is_fault_without_effect(&self) -> bool {
         self.kind == FAULT_WITHOUT_EFFECT_KIND
     }
 
     /// Returns whether the warning says that the runs did not ask the scenario's question. They cannot then be MET.
     pub fn is_gap(&self) -> bool {
-        [FAULT_WITHOUT_EFFECT_KIND, UNDELIVERED_LOAD_KIND].contains(&self.kind.as_str())
+        [FAULT_WITHOUT_EFFECT_KIND, UNDELIVERED_LOAD_KIND, UNJUDGED_OUTAGE_KIND].contains(&self.kind.as_str())
     }
+}
+
+/// Describes an outage of the API that outlasts a scenario which has only service limits. They say nothing about it.
+fn unjudged_api_outage(spec: Spec<'_>, findings: &Findings) -> Option<String> {
+    let has_only_limits = states_no_objective(spec) && !spec.plan().objectives.is_empty();
+    let is_ongoing = |it: &&Estimate| it.name.starts_with("api.time_down.") && it.unfinished > 0;
+    let client = findings.total.iter().find(is_ongoing).filter(|_| has_only_limits)?.name.rsplit('.').next()?;
+    Some(format!("API requests from {client} still fail when the run ends, and no objective judges that"))
 }
 
 /// Describes each fault that has no effect in any run. A repeated fault counts only if no repetition has one.

@@ -4,6 +4,7 @@ use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::record::{
     HarmKind, SERVICE_RECOVERY, SERVICES_OVER_LIMIT, is_about_dependencies, is_about_requests, is_about_service_graph,
 };
+use sim_eks::spec::Spec;
 use sim_study::{Better, Decision, Findings, InterimAnalysis, Objective};
 
 /// The metric that [`SERVICE_RECOVERY`] replaces in a scenario with service limits.
@@ -17,6 +18,22 @@ pub(crate) fn is_before_incident(metric: &str) -> bool {
 /// Returns whether an objective was derived from the service limits.
 pub fn is_limit(objective: &Objective) -> bool {
     objective.share_of_runs.is_some_and(|share| share < 1.0) && HarmKind::of_metric(&objective.measure).is_some()
+}
+
+/// Returns whether a scenario has no objective, or is the user's and has only those of the service limits.
+pub(crate) fn states_no_objective(spec: Spec<'_>) -> bool {
+    let objectives = &spec.plan().objectives;
+    objectives.is_empty() || spec.is_own_scenario() && objectives.iter().all(is_limit)
+}
+
+/// Returns whether an objective is an upper bound on a downtime, which must hold in 9 runs of 10. One incident is one run,
+/// and not the mean of many. A bound of zero must hold in every run.
+pub fn bounds_downtime(objective: &Objective) -> bool {
+    let metric = objective.measure.as_str();
+    let is_downtime = ["downtime", "time_down", "time_lost", ".outage"].iter().any(|end| metric.ends_with(end))
+        || matches!(Requester::parse(metric), Some((_, RequestMetric::TimeLost | RequestMetric::TimeDown)))
+        || metric.starts_with("api.outage.");
+    is_downtime && objective.is_upper() && objective.threshold > 0.0 && objective.share_of_runs.is_none()
 }
 
 /// Returns whether an objective is judged by the worst zone failure for each placement. These are the objectives on how
@@ -81,6 +98,9 @@ pub fn decide(
 ) -> Decision {
     if is_limit(objective) {
         return Decision::on_limit(analysis, objective, findings, met, missed);
+    }
+    if bounds_downtime(objective) {
+        return Decision::on_bound_of_most_runs(analysis, objective, findings, met, missed);
     }
     let judged = Objective { measure: judged_metric(&objective.measure, findings).to_owned(), ..objective.clone() };
     Decision { objective: objective.clone(), ..Decision::among(analysis, &judged, findings, met, missed) }

@@ -63,7 +63,9 @@ fn charts_of(report: &Report, service: &GraphService, sources: &[Requester<'_>])
         synonyms.push(request_series(Requester::Traffic));
     }
 
-    let limit = service.limit.map(|limit| format!(" (limit {})", show(Unit::Seconds, limit.as_secs_f64())));
+    let result = report.blast_radius.limits.iter().flat_map(|it| &it.services).find(|it| it.name == service.name);
+    let limit_s = result.map_or(service.limit.map(|limit| limit.as_secs_f64()), |it| it.limit_s);
+    let limit = limit_s.map(|limit| format!(" (limit {})", show(Unit::Seconds, limit)));
     let availability = Chart {
         title: format!("{}: availability{}", service.name, limit.unwrap_or_default()),
         unit: Unit::Share,

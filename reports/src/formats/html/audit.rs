@@ -77,7 +77,6 @@ pub(super) fn render_audit(audit: &AuditData, verdict: Option<VerdictStatus>) ->
         "style": include_str!("../../../templates/audit/style.css"),
         "overview": overview::build_overview(&matrix),
         "verdict": verdict,
-        "has_excused_outage": audit.within_limit.iter().any(|outage| audit.is_excused(outage)),
         "cause": causes.iter().find(|weaknesses| weaknesses[0].decides),
     });
     let picture = render_template("overview.html", include_str!("../../../templates/audit/overview.html"), &picture);

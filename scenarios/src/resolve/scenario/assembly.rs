@@ -146,6 +146,10 @@ pub(super) fn resolve(
     model.objects.every_zone = marked_steps.every_zone;
     model.objects.node_shutdowns = marked_steps.node_shutdowns;
     model.objects.workload_node_stops = marked_steps.workload_node_stops;
+    model.objects.only_measures = source.only_measures();
+    if !source.only_measures() {
+        model.objects.worst_node_faults = steps::on_one_unnamed_node(&model);
+    }
     model.objects.etcd_process_faults = marked_steps.etcd_process_faults;
     model.objects.client_dial = traffic::read_client_dial(file);
     model.objects.instances = instances::resolve(file);

@@ -5,8 +5,9 @@ use super::{SourcePositions, TraceRequest};
 use crate::known::library::{find_built_in, library};
 use crate::tables::set_overrides::KeyOverride;
 use crate::tables::terraform_addresses::TerraformAddresses;
-use crate::tables::tree::Item;
-use crate::tables::{format, set_overrides, tree};
+use crate::tables::tree::{Item, Line, Node};
+use crate::tables::{own_scenario, user_input};
+use crate::tables::{set_overrides, tree};
 use crate::text::problem::{InputError, InputErrors};
 use sim_eks::Model;
 use sim_eks::model::Memo;
@@ -109,6 +110,8 @@ pub(crate) struct ScenarioSource {
     /// The directory against which relative paths in the file are resolved. Built-in scenarios have no relative paths.
     pub folder: PathBuf,
     pub text: String,
+    /// Whether the text is that of a file, and not compiled into the program.
+    pub is_from_file: bool,
     /// The tables and warnings of a scenario that was converted from another format. They replace `text`.
     pub converted: Option<(Item, Vec<Diagnostic>)>,
 }
@@ -123,6 +126,30 @@ impl ScenarioSource {
         }
     }
 
+    /// Whether the scenario's cluster and workloads are examples, which those of the user's files replace.
+    pub(super) fn has_examples(&self, scenario: &Item) -> bool {
+        !self.is_from_file
+            || self.is_built_in()
+            || library().iter().any(|known| known.text == self.text)
+            || ["own_cluster", "target"].iter().any(|key| scenario.get(key).is_some())
+            || scenario.get("example_workloads").is_some_and(|it| it.node == Node::Flag(true))
+    }
+
+    /// Returns the scenario with the tables of the user's files.
+    pub(super) fn merge(&self, scenario: &Item, user: &Item) -> Item {
+        if self.has_examples(scenario) {
+            user_input::merge_into(scenario, user)
+        } else {
+            own_scenario::merge(scenario, user)
+        }
+    }
+
+    /// Returns the file that a value names. The importer has resolved those of the user's files.
+    pub(super) fn path_at(&self, line: Line, text: &str) -> PathBuf {
+        let is_imported = line.file > 0 && line.number > 0;
+        if is_imported { PathBuf::from(text) } else { self.folder.join(text) }
+    }
+
     pub fn is_built_in(&self) -> bool {
         find_built_in(&self.name).is_some_and(|known| known.text == self.text)
     }
@@ -132,15 +159,24 @@ impl ScenarioSource {
         self.is_built_in() && self.name.starts_with("incidents/capacity")
     }
 
-    /// Whether the service limits in the user's files apply. They apply to the scenarios of the library, and to any
-    /// other scenario that has the key `service_limits`. Files with targets for normal operation leave incidents to
-    /// their limits, also in a scenario file and in those of `size`.
-    pub(super) fn accepts_service_limits(&self, tree: &Item, user: &Item, sets: &[KeyOverride]) -> bool {
-        let has_fixed_targets = self.is_built_in() && !self.is_about_capacity();
-        tree.get("service_limits").is_some()
-            || user.get(format::NORMAL_OPERATION).is_some() && !has_fixed_targets
+    /// Whether the service limits in the user's files apply. They do unless the scenario only measures, as those of a
+    /// benchmark suite or of the year do.
+    pub(super) fn accepts_service_limits(&self, tree: &Item, sets: &[KeyOverride]) -> bool {
+        self.is_users()
+            || self.is_in_library()
+            || self.is_about_capacity()
+            || tree.get("service_limits").is_some()
             || sets.iter().any(|set| set.segments[0] == "service_limits")
-            || crate::known::library::library().iter().any(|known| known.text == self.text)
+    }
+
+    /// Whether the user wrote it, as a scenario file or as an experiment.
+    pub(super) fn is_users(&self) -> bool {
+        self.is_from_file || self.converted.is_some()
+    }
+
+    /// Whether the scenario belongs to a benchmark suite or to the year, in which a random node fails.
+    pub(super) fn only_measures(&self) -> bool {
+        self.is_built_in() && !self.is_in_library() && self.name != "incidents/audit"
     }
 
     /// Whether `ekssim scenarios` lists this scenario. Unlike `is_built_in`, this is false for benchmark scenarios.
@@ -151,6 +187,13 @@ impl ScenarioSource {
     /// Creates the source of a scenario that is compiled into the program.
     pub fn internal(name: &str, text: &str) -> ScenarioSource {
         let (file, text) = (PathBuf::from(format!("{name}.toml")), text.to_owned());
-        ScenarioSource { name: name.to_owned(), file, folder: PathBuf::new(), text, converted: None }
+        ScenarioSource {
+            name: name.to_owned(),
+            file,
+            folder: PathBuf::new(),
+            text,
+            is_from_file: false,
+            converted: None,
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! Enables the service downtime limits for the built-in scenarios, and adds the objectives that check those limits.
+//! Enables the service limits, and adds the objectives that check them.
 //!
 //! # Recovery time with limits
 //!
@@ -22,21 +22,31 @@ fn is_in_library(source: &ScenarioSource) -> bool {
     library().iter().any(|built_in| built_in.text == source.text)
 }
 
-/// Returns whether the scenario is from the library, and has service limits.
-pub(super) fn has_built_in_limits(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride]) -> bool {
-    let replaces_defaults = |set: &KeyOverride| {
-        !set.is_addition() && (set.segments == ["objectives"] || set.segments == ["service_limits"])
+/// Returns whether the scenario gets service limits without asking for them. Only the user turns them off.
+fn has_default_limits(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride]) -> bool {
+    let removes_limits = |set: &KeyOverride| {
+        set.value == "null" && (set.segments == ["objectives"] || set.segments == ["service_limits"])
     };
-    is_in_library(source)
-        && (!overrides.iter().any(replaces_defaults) || super::traffic::service_limits::are_enabled(file))
+    (is_in_library(source) || source.is_users())
+        && file.flag("service_limits") != Some(&false)
+        && !overrides.iter().any(removes_limits)
 }
 
-/// Gives a scenario in `library()` the default service limits. Then adds the objectives to any scenario with limits.
+/// Returns whether the scenario is from the library, and has service limits.
+pub(super) fn has_built_in_limits(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride]) -> bool {
+    is_in_library(source)
+        && (has_default_limits(file, source, overrides) || super::traffic::service_limits::are_enabled(file))
+}
+
+/// Gives a scenario the default service limits, unless it has some. Then adds their objectives.
 pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
-    if has_built_in_limits(file, source, overrides) {
-        model.objects.service_limits.get_or_insert_default();
+    let are_implied = has_default_limits(file, source, overrides) && model.objects.service_limits.is_none();
+    if are_implied {
+        let has_own_target = source.is_users() && model.objectives.iter().any(|it| it.measure == "workload.recovery");
+        model.objects.service_limits.insert(Default::default()).counts_volume_waits = has_own_target;
     }
-    if !source.is_built_in() && !model.objectives.is_empty() {
+    let has_verdict = !model.objectives.is_empty() || source.is_users() && model.objects.service_limits.is_some();
+    if !source.is_built_in() && has_verdict {
         let is_assumed = !file.has("clients") || rests_on_assumption(HarmKind::LockedOutClient, model);
         model.objects.lockout_severity = Some(if is_assumed { Severity::Open } else { Severity::Missed });
     }
@@ -47,7 +57,9 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
         model.objects.assumed_fault_durations = assumed_fault_durations(file, overrides, is_in_library(source));
     }
     for harm in HarmKind::ALL {
-        if !rests_on_assumption(harm, model) && !harm.is_judged(model) {
+        // That rule lets an objective on a client say that its lockout is intended.
+        let has_own_rule = harm == HarmKind::LockedOutClient && are_implied && model.objects.lockout_severity.is_some();
+        if !has_own_rule && !rests_on_assumption(harm, model) && !harm.is_judged(model) {
             let target = format!("<= 0 in {:.0}% of runs", 100.0 * (1.0 - FAILING_FRACTION_MAX));
             let objective = objectives::parse_objective(harm.metric(), &target).expect("the target is valid");
             model.plan.objectives.push(objective);

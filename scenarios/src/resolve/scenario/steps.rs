@@ -26,13 +26,15 @@ use network::{
     read_cluster_zonal_shift, read_eni_loss, read_nat_gateway_loss, read_network_change, read_packet_loss,
     read_vpc_endpoint_loss, read_zone_latency,
 };
-use sim_eks::Parameters;
+use sim_eks::fault::Target;
 use sim_eks::objects::{Diagnostic, DiagnosticKind, EtcdFailure};
 use sim_eks::plan::{
     Change, Client, Cluster, NodeGroup, PlannedWorkload, Step, StsFailureMode, Webhook, WebhookFailureMode,
     WorkloadClient,
 };
 use sim_eks::quantity::show_duration;
+use sim_eks::spec::Spec;
+use sim_eks::{Model, Parameters};
 use sim_kernel::{CompactSort, SimDuration, SimTime};
 pub(crate) use targets::resolve_target_deployment;
 use targets::{
@@ -132,6 +134,17 @@ pub(crate) fn resolve(
         workload_node_stops: workload_node_stops.collect(),
     };
     (steps.into_iter().map(|located| located.step).collect(), marked)
+}
+
+/// Returns the indices of the faults that hit one node, without naming a workload of it.
+pub(crate) fn on_one_unnamed_node(model: &Model) -> Vec<usize> {
+    let mut indices = Vec::new();
+    for step in Spec::of(model).steps() {
+        if step.is(|it| matches!(it.0, Target::Nodes(nodes) | Target::Kubelets(nodes) if nodes.count == Some(1))) {
+            indices.push(step.index());
+        }
+    }
+    indices
 }
 
 fn read_etcd_process_fault(fields: &Fields) -> Option<EtcdFailure> {

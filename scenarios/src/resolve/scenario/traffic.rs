@@ -9,6 +9,7 @@
 //! - The workload has no load balancer or proxy: an ALB with IP targets, with a warning if the workload comes from the
 //!   input.
 //! - No objective covers requests: `traffic.availability >= 99.9%`, unless the service limits judge a built-in incident.
+//!   In a run of many hours, the 0.1 % refer to an hour for each fault or change.
 //! - No workload has the name in `--traffic`, and the input has none: a Deployment with three replicas.
 //! - The built-in scenario already has traffic: your workload replaces the scenario's `target`, including in changes
 //!   and variants.
@@ -47,6 +48,7 @@ mod target_directory;
 pub(super) mod target_workload;
 pub(super) mod values;
 
+use super::ScenarioSource;
 use super::deployment_index::tables_by_deployment;
 use super::load_start::LoadStart;
 use super::run_end::RunEnd;
@@ -64,8 +66,7 @@ use sim_eks::objects::{ClientDial, Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::record::{is_about_requests, is_about_service_time_lost, traffic_measures};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
-use sim_kernel::SortedMap;
-use std::path::Path;
+use sim_kernel::{SimDuration, SortedMap};
 use target_directory::TargetDirectory;
 
 /// Maximum number of traffic sources. The number is limited because each source has its own metrics.
@@ -79,16 +80,19 @@ const MAX_STALLED_REQUESTS: f64 = 3e7;
 /// The maximum total request rate in a run with a fault, per second. At a higher rate, the stalled requests would need
 /// gigabytes of the simulator's memory, even with timeouts of one or two seconds.
 const MAX_RATE_WITH_FAULT: f64 = 2e6;
-/// The default objective of a scenario with traffic.
-const DEFAULT_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
-/// That of `size`, where no size saves the requests that a failed zone gets. The value is the default limit of a public service.
+/// The metric of the default objective of a scenario with traffic, and the percentage of requests that may fail.
+const AVAILABILITY: &str = "traffic.availability";
+const DEFAULT_FAILED_PERCENT: f64 = 0.1;
+/// The most time that this percentage refers to for each fault or change, besides its duration. The value is assumed.
+const COUNTED_TIME_PER_STEP: SimDuration = SimDuration::from_mins(60);
+/// The default objective of `size`, where no size saves the requests that a failed zone gets. The value is the default limit of a public service.
 const CAPACITY_OBJECTIVE: (&str, &str) = ("traffic.time_lost", "<= 1m");
 
 /// Adds the `[[traffic]]` entries of a scenario to the model. Public services that none of them reaches get synthetic
 /// requests. `has_built_in_limits` says whether the scenario is from the library, and keeps its service limits.
 pub(super) fn resolve(
     file: &Fields,
-    source: &super::ScenarioSource,
+    source: &ScenarioSource,
     start: LoadStart,
     has_built_in_limits: bool,
     plan: &mut Model,
@@ -101,7 +105,7 @@ pub(super) fn resolve(
         return errors.add(file.line_of("traffic"), "traffic", problem);
     }
     if !source_tables.is_empty() {
-        read(file, &source.folder, start, plan, errors);
+        read(file, source, start, plan, errors);
     }
     if errors.is_empty() {
         synthetic::resolve(file, &directory, plan, errors);
@@ -114,16 +118,14 @@ pub(super) fn resolve(
         check_traffic_objectives(file, plan, errors);
     }
     if plan.has_traffic() && errors.is_empty() {
-        let excuses_failovers =
+        let allows_for_failover =
             source.is_about_capacity() && has_documented_failover(plan) && has_public_limit_on_all_sources(plan);
         // A share of the requests of an incident depends on the length of the run, which its user did not choose.
-        let is_left_to_limits = excuses_failovers || has_built_in_limits && Spec::of(plan).steps().next().is_some();
+        let is_left_to_limits = allows_for_failover || has_built_in_limits && Spec::of(plan).steps().next().is_some();
         if !is_left_to_limits && !normal_operation::replaces_default_objective(file, plan) {
-            add_default_objective(
-                if source.is_about_capacity() { CAPACITY_OBJECTIVE } else { DEFAULT_OBJECTIVE },
-                plan,
-                errors,
-            );
+            let target = default_availability_target(plan);
+            let objective = if source.is_about_capacity() { CAPACITY_OBJECTIVE } else { (AVAILABILITY, &*target) };
+            add_default_objective(objective, plan, errors);
         }
     }
     normal_operation::add_objectives(file, plan, errors);
@@ -145,7 +147,7 @@ fn note_assumption(notes: &mut Vec<Diagnostic>, field: impl Into<String>, text: 
 ///
 /// At first, each destination is identified by its index in the [`TargetDirectory`]. Each destination that receives
 /// traffic then gets an entry in `traffic.servers`, and the indices are converted to indices into that list.
-fn read(file: &Fields, folder: &Path, start: LoadStart, plan: &mut Model, errors: &mut Errors) {
+fn read(file: &Fields, source: &ScenarioSource, start: LoadStart, plan: &mut Model, errors: &mut Errors) {
     let directory = TargetDirectory::build(file, plan, errors);
     let (names, balancers) = load_balancers::read(file, &directory, errors);
     let mut calls = calls::read(file, &directory, errors);
@@ -153,7 +155,7 @@ fn read(file: &Fields, folder: &Path, start: LoadStart, plan: &mut Model, errors
     let deployment_tables = tables_by_deployment(file, &plan.deployments);
     let mut paths = PathResolver::new(file, &deployment_tables, &proxies, &directory, (&names, &balancers), errors);
     for fields in tables(file, "traffic") {
-        let demand = demand::read(fields, folder, (start, RunEnd::new(file, plan.duration)), plan, errors);
+        let demand = demand::read(fields, source, (start, RunEnd::new(file, plan.duration)), plan, errors);
         let client = values::read_client_policy(fields, errors);
         let balancers_before = plan.traffic.load_balancers.len();
         let entry = paths.resolve_source_path(fields, plan, errors);
@@ -332,6 +334,14 @@ fn has_public_limit_on_all_sources(model: &Model) -> bool {
 pub(super) fn counts_failover_against_capacity(model: &Model) -> bool {
     let note = default_objective_note(CAPACITY_OBJECTIVE);
     has_documented_failover(model) && model.diagnostics.iter().any(|it| it.text == note)
+}
+
+/// Returns the default target for the success rate. Quiet hours do not count, because they would hide any incident.
+fn default_availability_target(model: &Model) -> String {
+    let counted = Spec::of(model).steps().map(|step| COUNTED_TIME_PER_STEP + step.duration().unwrap_or_default());
+    let counted_s: f64 = counted.map(SimDuration::as_secs_f64).sum();
+    let share = if counted_s > 0.0 { (counted_s / model.duration.as_secs_f64()).min(1.0) } else { 1.0 };
+    format!(">= {}%", ((100.0 - DEFAULT_FAILED_PERCENT * share) * 1e5).round() / 1e5)
 }
 
 fn default_objective_note((path, text): (&str, &str)) -> String {

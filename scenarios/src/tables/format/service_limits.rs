@@ -11,8 +11,8 @@ pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
     key(
         "service_limits",
         FlagOrTable(&SERVICE_LIMITS),
-        Derived("no limits"),
-        "The downtime that each service may have, in addition to the objectives. true or an empty table selects the default limits.",
+        Derived("the default limits"),
+        "The downtime that each service may have, in addition to the objectives. false turns the limits off.",
     ),
     key(
         NORMAL_OPERATION,

@@ -81,6 +81,6 @@ const TARGET_COUNT: Key = key(
     "count",
     Count(1, COUNT_MAX),
     Derived("set by `share`"),
-    "The number of targets to affect, instead of `share`.",
+    "The number of targets to affect, instead of `share`. A single node is the worst one, and any other targets are chosen at random.",
 );
 const ADDED_DELAY: Key = key("by", Duration, Required, "The added delay.");

@@ -24,6 +24,7 @@ pub(crate) mod initial_state;
 pub(crate) mod node;
 pub(crate) mod pod;
 pub(crate) mod pod_table;
+mod serving_pods;
 
 use crate::cause::Cause;
 use crate::engine::cluster::node::Instance;

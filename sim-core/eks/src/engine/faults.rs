@@ -15,7 +15,7 @@
 //! | the order of the steps; the active faults, and how their delays and error rates add up | `state` |
 //! | when a step is applied or retried, and which component carries out a change | `handlers/schedule`, `scale_order` |
 //! | what each kind of fault does when it begins and ends | `handlers` |
-//! | which nodes and pods `share` and `count` select | `selector` |
+//! | which nodes and pods `share` and `count` select; the worst node | `selector`, `node_exposure` |
 //! | which API server or etcd member is selected; "fault has no effect" | `handlers/selection` |
 //! | zone power loss; API server crashes and restarts | `handlers/control_plane` |
 //! | node stops, reboots and termination; stopped kubelets; revoked credentials | `handlers/nodes` |
@@ -50,6 +50,7 @@ mod alarm;
 pub(crate) mod effects;
 pub(crate) mod handlers;
 mod messages;
+mod node_exposure;
 mod scale_order;
 pub(crate) mod selector;
 pub(crate) mod state;

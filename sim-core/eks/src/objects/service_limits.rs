@@ -1,6 +1,6 @@
 //! The downtime that a team accepts for each of its services.
 
-use super::is_default;
+use super::{DependencyKind, is_default};
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
@@ -45,6 +45,10 @@ pub struct ServiceLimits {
     /// The same for all other services.
     #[serde(skip_serializing_if = "is_default")]
     pub other_time_lost: Option<DowntimeLimit>,
+    /// Whether the recovery time includes the waits for a volume. Default limits must not loosen a target that a user's
+    /// scenario sets on it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub counts_volume_waits: bool,
     /// The settings of all services in a namespace, by the name of the namespace.
     #[serde(skip_serializing_if = "is_default")]
     pub namespaces: BTreeMap<String, ServiceLimit>,
@@ -92,6 +96,12 @@ impl ServiceLimits {
     /// The time by which failed requests must outlast an outage of the service graph, or precede it, to count. The value
     /// is an assumption: endpoints and requests take about this long to follow a change of the pods.
     pub(crate) const REQUEST_TIME_RESOLUTION: SimDuration = SimDuration::from_secs(2);
+
+    /// Returns the default limit of a public service in a run in which a database that it needs fails over: the usual
+    /// one, and the time that AWS documents. Returns `None` if AWS documents none.
+    pub fn default_in_failover(kind: DependencyKind) -> Option<SimDuration> {
+        Some(Self::DEFAULT_PUBLIC + kind.documented_failover_time()?)
+    }
 
     /// Returns the fraction of failed requests from which a service is down.
     pub(crate) fn error_rate_of(limits: Option<&ServiceLimits>) -> f64 {

@@ -27,8 +27,8 @@ pub struct RequestLoss {
     /// The failed requests, as the time in which the service receives that many. A synthetic request also counts if it
     /// waits for a dead target of an NLB before another address serves it.
     pub lost: SimDuration,
-    /// The time in which over a tenth of the requests failed. Under a default limit, this excludes a managed database's
-    /// failover, and the requests to a load balancer's address in a failed zone. No verdict depends on it.
+    /// The time in which over a tenth of the requests failed. Under a default limit, this excludes the
+    /// requests to a load balancer's address in a failed zone. No verdict depends on it.
     pub degraded: SimDuration,
 }
 

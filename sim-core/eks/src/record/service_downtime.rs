@@ -35,11 +35,11 @@ pub struct ServiceDowntime {
     pub is_public: bool,
     /// The total time for which the service did not work.
     pub down: SimDuration,
-    /// The part of `down` that does not count against the limit. Under a default limit, this is the time in which a
-    /// managed database failed over as AWS documents it.
+    /// The part of `down` that did not count against the limit. Only the records of releases that excused a database's
+    /// failover have it.
     #[serde(skip_serializing_if = "is_default")]
     pub excused: SimDuration,
-    /// The service's limit; `None` if it has none, or if the scenario has no service limits.
+    /// The service's limit in this run; `None` if it has none, or if the scenario has no service limits.
     #[serde(skip_serializing_if = "is_default")]
     pub limit: Option<SimDuration>,
     /// How the downtime and the time lost compare with the limits.
@@ -199,11 +199,6 @@ pub struct ReducedRedundancy {
 }
 
 impl ServiceDowntime {
-    /// Returns the downtime that counts against the limit.
-    pub fn counted(&self) -> SimDuration {
-        self.down - self.excused
-    }
-
     /// Returns whether the service would exceed its limit without any outage, and loses most of its time while it is up.
     pub fn is_partial_loss(&self) -> bool {
         self.exceeded_lost_limit.is_some_and(|limit| self.lost > limit + self.down) && self.down * 2 < self.lost

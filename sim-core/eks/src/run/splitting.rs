@@ -131,7 +131,7 @@ impl RunSplitter {
 
     fn add_weighted_request_counts(&mut self, world: &World, weight: i64) {
         for (class, differences) in self.client_classes.iter().zip(&mut self.request_count_differences) {
-            let outcomes = world.metrics.requests.success_and_failure_counts(*class);
+            let outcomes = world.metrics.requests.due_counts(*class);
             differences.iter_mut().zip(outcomes).for_each(|(difference, count)| *difference += weight * count as i64);
         }
     }
@@ -149,7 +149,7 @@ impl RunSplitter {
     pub fn expected_availability_metrics(&self, world: &World) -> impl Iterator<Item = Metric> {
         let weight = if self.stage == SplitStage::Compared { 1.0 / f64::from(RUN_COPY_COUNT + 1) } else { 0.0 };
         self.client_classes.iter().zip(&self.request_count_differences).map(move |(class, differences)| {
-            let counts = world.metrics.requests.success_and_failure_counts(*class);
+            let counts = world.metrics.requests.due_counts(*class);
             let [good, bad] = [0, 1].map(|index| counts[index] as f64 + weight * differences[index] as f64);
             let name = format!("{}{}", availability_metric_name(*class), Findings::EXPECTED);
             build_metric(name, (counts != [0, 0]).then(|| good / (good + bad)))

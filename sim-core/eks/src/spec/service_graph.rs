@@ -61,6 +61,7 @@ use super::Spec;
 use crate::model::Model;
 use crate::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
 use sim_kernel::SimDuration;
+use std::borrow::Cow;
 use std::collections::VecDeque;
 
 /// The services of a model, and what each of them needs. A service is identified by its index in
@@ -155,6 +156,24 @@ impl ServiceGraph {
         graph.needs_by_callee.iter_mut().chain(&mut graph.possible_callers).for_each(Vec::clear);
         graph.add_calls(model, &links::MemberNames::of(model), true);
         Some(graph)
+    }
+
+    /// Returns the graph with the limits of a run in which the dependencies with these indices fail over.
+    pub(crate) fn with_failovers_of(&self, model: &Model, dependencies: &[usize]) -> Cow<'_, ServiceGraph> {
+        let mut graph = Cow::Borrowed(self);
+        for &index in dependencies {
+            let Some(limit) = ServiceLimits::default_in_failover(model.objects.dependencies[index].kind) else {
+                continue;
+            };
+            let dependency = self.services_of(model.workload_count() + index)[0];
+            for service in self.dependents(dependency).into_iter().chain([dependency]) {
+                let service = &mut graph.to_mut().services[service];
+                if service.has_default_limit {
+                    service.limit = service.limit.map(|usual| usual.max(limit));
+                }
+            }
+        }
+        graph
     }
 
     /// Returns the services of [`Model::monitored_services`], followed by the dependencies.

@@ -180,7 +180,8 @@ impl<'m> WorkloadSpec<'m> {
         rollout
     }
 
-    fn is_stateful_set(&self) -> bool {
+    /// Returns whether the workload is a StatefulSet.
+    pub fn is_stateful_set(&self) -> bool {
         self.planned_workload().is_some_and(|deployment| deployment.control.kind == WorkloadKind::StatefulSet)
     }
 

@@ -42,8 +42,9 @@ impl<'b, 'a, S: ReplicableModel> Batch<'b, 'a, S> {
         }
         while let Some(records) = self.buffered_records.remove(&self.aggregated_job_count) {
             for (plan, record) in self.jobs[self.aggregated_job_count].plans.iter().zip(records) {
-                self.runners[*plan].aggregator.add(record);
-                self.runners[*plan].completed_count += 1;
+                let runner = &mut self.runners[*plan];
+                runner.aggregator.add(runner.input.replication_at(runner.completed_count), record);
+                runner.completed_count += 1;
             }
             self.aggregated_job_count += 1;
         }

@@ -32,10 +32,13 @@ pub(super) struct RunInput<'a, S: ReplicableModel> {
     pub plan: &'a S::Plan,
     pub seed: u64,
     pub cache: Option<&'a dyn RunCache<S::Record>>,
+    /// See [`super::ReplicationRunner::in_order`].
+    pub order: &'a [u32],
 }
 
 pub(super) struct Job {
-    replication: u32,
+    /// The number of runs of each plan that come before this one.
+    position: u32,
     /// The indices of the plans to run.
     pub plans: Vec<usize>,
 }
@@ -48,9 +51,9 @@ impl Job {
         // An idle thread costs more time than a shared start saves.
         let plans_per_job = if has_shared_start && replications.len() >= threads { completed.len() } else { 1 };
         let mut jobs = Vec::new();
-        for replication in replications {
-            let behind: Vec<usize> = (0..completed.len()).filter(|plan| completed[*plan] <= replication).collect();
-            jobs.extend(behind.chunks(plans_per_job).map(|plans| Job { replication, plans: plans.to_vec() }));
+        for position in replications {
+            let behind: Vec<usize> = (0..completed.len()).filter(|plan| completed[*plan] <= position).collect();
+            jobs.extend(behind.chunks(plans_per_job).map(|plans| Job { position, plans: plans.to_vec() }));
         }
         jobs
     }
@@ -68,18 +71,19 @@ impl Job {
         let (mut checkpoint, mut records): (Option<S>, _) = (None, Vec::new());
         for plan in &self.plans {
             let input = &inputs[*plan];
+            let replication = input.replication_at(self.position);
             let start = || {
                 let run = match checkpoint.take().zip(shared_start) {
                     Some((mut run, shared)) => {
                         (shared.switch_plan)(&mut run, input.plan);
                         run
                     }
-                    None => input.start(self.replication, shared_until, stop)?,
+                    None => input.start(replication, shared_until, stop)?,
                 };
                 checkpoint = (self.plans.last() != Some(plan)).then(|| run.clone());
                 Ok(run)
             };
-            records.push(input.record(self.replication, start, shared_until, stop)?);
+            records.push(input.record(replication, start, shared_until, stop)?);
             on_run();
         }
         Ok(records)
@@ -87,6 +91,10 @@ impl Job {
 }
 
 impl<S: ReplicableModel> RunInput<'_, S> {
+    pub fn replication_at(&self, position: u32) -> u32 {
+        self.order.get(position as usize).copied().unwrap_or(position)
+    }
+
     /// Returns the cached record of a replication. Otherwise, finishes the run that `start` returns, which has been
     /// simulated until `from`.
     pub fn record(

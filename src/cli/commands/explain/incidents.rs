@@ -6,7 +6,7 @@ pub(super) const INTRODUCTION: &str = "\
 An [audit](../guides/audit.md) derives these incidents from your cluster, and [`diff`](../guides/ci.md) runs those that a change can affect.
 A name can end with its target, as in `node-upgrade:general`. `ekssim explain NAME` prints an entry.
 
-Run one by its name, as in `ekssim run nat-outage .` or `ekssim run node-failure:shop/web+no-new-nodes .`. Without a target, `node-failure` stops a random node,
+Run one by its name, as in `ekssim run nat-outage .` or `ekssim run node-failure:shop/web+no-new-nodes .`. Without a target, `node-failure` stops the worst node,
 a margin's incident takes the thinnest, `group-loss` needs one, and the others act on all targets at once. A built-in scenario of the same name, such as `zone-outage`, has its own duration and objectives.
 
 The commands below show the faults, so that you can vary them. Replace `FILES` with your input and `NAME` with the target. Each finding of an audit has its exact command.

@@ -14,9 +14,13 @@ const TERMS: &[(&str, &str)] = &[
         "OPEN, inconclusive, too close to call, undecided",
         "Neither MET nor MISSED is shown. If the answer names missing or assumed input, add it: `ekssim check` \
          lists what was read. If it is inconclusive, raise --replications. If the run ends first, lengthen it \
-         with --set duration=TIME. The exit code is 0, or 99 with --fail-on-open.",
+         with --set duration=TIME. Where MISSED exits with 99, OPEN does too, unless you pass --allow-open. \
+         Only --fail-on-open makes it fail the other commands.",
     ),
-    ("UNKNOWN", "The scenario does not apply to the cluster, or no run gave the metric a value."),
+    (
+        "UNKNOWN",
+        "The scenario does not apply to the cluster, or no run gave the metric a value. It has the exit code of OPEN.",
+    ),
     ("verdict, result", "MET, MISSED, OPEN or UNKNOWN. In a table, ✗ marks a missed value and ? an open one."),
     (
         "placement, pod placement, chance, chance of a long outage",
@@ -43,14 +47,14 @@ const TERMS: &[(&str, &str)] = &[
     ),
     (
         "accept, accepted, acceptance",
-        "To keep a known miss from failing the command. For `audit`, --accept-all limits.toml lists today's \
+        "To keep a known miss or a gap from failing the command. An OPEN answer prints the name of each gap, for \
+         [service_limits.accepted] in a limits file. For `audit`, --accept-all limits.toml lists today's \
          weaknesses in that file. For `diff`, pass --accept NAME. For `headroom`, lower --traffic-grows. For a \
          scenario, relax the target, as with --set 'objectives.workload.recovery=<=30m' or --set \
          service_limits.other=30m.",
     ),
     ("service", "The pods of one application, or a dependency."),
     ("public, public service", "A service that a load balancer, an Ingress or a route leads to."),
-    ("background, background service", "A service whose outage no user is known to notice."),
     ("dependency, dependencies", "A database or another service outside the cluster."),
     (
         "down, time down, downtime, down for, outage, pause",

@@ -24,15 +24,14 @@ pub(crate) fn outages_by_root(
     let Some(lowest_limit) = outages.iter().filter_map(|outage| outage.limit).min() else { return outages };
     for root in downtimes {
         let own = root.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. }));
-        let is_long = total_duration(own.clone(), end) > lowest_limit + root.excused;
+        let is_long = total_duration(own.clone(), end) > lowest_limit;
         let Some(index) = is_long.then(|| graph.find(&root.service)).flatten() else { continue };
         let uses_entry_point = fails_without_healthy_target(graph, index);
         for service in graph.dependents(index).into_iter().chain([index]) {
             let Some(whole) = over_limit.get(graph.services()[service].name.as_str()) else { continue };
             let periods = own.clone().filter(|it| !it.reason.is_seen_in_requests() || uses_entry_point[service]);
             let down = total_duration(periods.clone(), end);
-            if whole.limit.is_some_and(|limit| down > limit + root.excused) && recorded_root(whole, end) != root.service
-            {
+            if whole.limit.is_some_and(|limit| down > limit) && recorded_root(whole, end) != root.service {
                 let mut part = (*whole).clone();
                 part.periods = periods.map(|period| period_for(whole, root, period)).collect();
                 (part.down, part.is_down_at_end) = (down, part.periods.iter().any(|period| period.until.is_none()));

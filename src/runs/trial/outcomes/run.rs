@@ -5,6 +5,9 @@ use sim_eks::objects::ServiceLimits;
 use sim_eks::record::{DetailedRecord, DownReasonKind, LimitDoubt, LimitStatus, ServiceDowntime, ServiceImpact};
 use sim_kernel::{SimDuration, SimTime, SortedMap};
 
+/// An outage is near its limit if it takes at least this fraction of the limit. The value is an assumption.
+const NEAR_LIMIT_FRACTION: f64 = 0.75;
+
 /// The total time for which a service was impaired in one way, in one run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ImpairedTime {
@@ -41,8 +44,6 @@ pub(crate) struct ServiceOutcome {
     /// The number of pods of the workload with this name that were unschedulable before any fault.
     pub unschedulable_pods: u32,
     pub is_dependency: bool,
-    /// The part of `down` that counts against the limit.
-    pub counted: SimDuration,
     /// The limit; `None` if the service has none, or was never down.
     pub limit: Option<SimDuration>,
     pub status: LimitStatus,
@@ -111,7 +112,6 @@ impl ServiceOutcome {
             lost_with_guesses: downtime.lost,
             is_losing_at_end: downtime.is_down_at_end,
             is_dependency: downtime.is_dependency,
-            counted: downtime.counted(),
             limit: downtime.limit,
             status: downtime.status,
             reasons,
@@ -129,6 +129,11 @@ impl ServiceOutcome {
 
     pub fn is_over_limit(&self) -> bool {
         self.status == LimitStatus::Over
+    }
+
+    /// Returns whether the service is down for so long that another run may well exceed its limit.
+    pub fn is_near_limit(&self) -> bool {
+        self.limit.is_some_and(|limit| self.down.total >= limit.scaled(NEAR_LIMIT_FRACTION))
     }
 
     /// Returns whether the service is over its limit, or will probably be. A long outage that outlasts the run is

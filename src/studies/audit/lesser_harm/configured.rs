@@ -41,7 +41,7 @@ fn shared_nat_gateway(survey: &Survey) -> Option<Finding> {
         Subject::Cluster,
         format!("several zones share the NAT gateway in {name}"),
     );
-    let mut simulated = survey.runs.iter().flat_map(|(_, outcome)| &outcome.lesser);
+    let mut simulated = survey.runs.iter().flat_map(|(_, outcome)| outcome.lesser.iter().chain(&outcome.impacts));
     let also = if simulated.any(|it| it.cause.id == cause.id) { " or replace lost pods" } else { "" };
     let explanation =
         format!("while {name} is down, other zones cannot reach the internet{also}, because they use its NAT gateway");

@@ -9,6 +9,7 @@ use crate::studies::shared::root_cause::{RootCause, service_object};
 use reports::diagnosis::Cause;
 use reports::results::audit::Harm;
 use reports::show_value;
+use sim_eks::objects::ServiceLimits;
 use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use sim_study::Unit;
 
@@ -43,9 +44,10 @@ fn finding(survey: &Survey, name: &String, outages: &Outages<'_>) -> Option<(f64
     let callee = graph.find(name).filter(|it| !services[*it].is_public)?;
     let public = graph.probably_affected(callee).into_iter().filter(|it| services[*it].is_public);
     let (limit, caller) = public.filter_map(|it| Some((services[it].limit?, it))).min_by_key(|(limit, _)| *limit)?;
-    // The documented failover of a managed database counts against no default limit.
-    let excused = services[callee].limit.filter(|_| services[callee].is_dependency).unwrap_or_default();
-    let too_long = || outages.iter().filter(|(_, downtime_s)| *downtime_s > limit.max(excused).as_secs_f64());
+    // With the call, the default limit would cover the failover of a managed database.
+    let database = model.objects.dependencies.iter().find(|it| it.name == *name && services[caller].has_default_limit);
+    let limit = database.and_then(|it| ServiceLimits::default_in_failover(it.kind)).map_or(limit, |it| it.max(limit));
+    let too_long = || outages.iter().filter(|(_, downtime_s)| *downtime_s > limit.as_secs_f64());
     let &(run, downtime_s) = too_long().min_by_key(|(_, downtime_s)| std::cmp::Reverse(*downtime_s as u64))?;
     let placements = |runs: Vec<&PlannedRun>| {
         runs.iter().filter(|it| it.has_same_command(run)).map(|it| it.replication).collect::<SortedSet<_>>().len()

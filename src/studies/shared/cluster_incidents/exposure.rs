@@ -1,8 +1,7 @@
 //! Measures how much of a service one failure can take down, in a given placement of its pods.
 
-use super::Placement;
-use sim_eks::run::ServingPod;
-use sim_eks::spec::GraphService;
+use crate::runs::placement::Placement;
+use sim_eks::spec::{GraphService, ServingPod};
 use sim_kernel::SortedMap;
 use std::cmp::Reverse;
 
@@ -44,12 +43,12 @@ impl FailureDomain {
 impl Placement {
     /// Returns what a service loses if the failure hits the node or zone that has most of its pods.
     pub fn exposure(&self, service: &GraphService, domain: FailureDomain) -> Exposure {
-        let pods = self.pods_needed_by(service);
+        let pods = self.pods.pods_needed_by(service);
         let fullest = domain.fullest_place(&pods);
         let is_lost = |pod: &ServingPod| domain.place_of(pod).is_some_and(|place| Some(place) == fullest);
         Exposure {
             lost_fraction: pods.iter().filter(|pod| is_lost(pod)).count() as f64 / pods.len().max(1) as f64,
-            is_down: pods.is_empty() || self.puts_at_risk(service, &is_lost),
+            is_down: pods.is_empty() || self.pods.puts_at_risk(service, &is_lost),
         }
     }
 }

@@ -5,6 +5,7 @@ use crate::studies::shared::naming::Layout;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Cause;
 use reports::diagnosis::cause::Role;
+use reports::results::audit::Harm;
 use reports::results::short_answer::format_names;
 use scenarios::replica_safety::ReplicaSafety;
 use sim_eks::Model;
@@ -46,6 +47,12 @@ pub(crate) fn obstacle(impact: &Impact, layout: Layout<'_>) -> Obstacle {
         _ if workload.as_ref().is_some_and(|it| it.has_zonal_volume()) => (
             "the data is on EBS in one zone, so the application must replicate it",
             format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it"),
+        ),
+        _ if cause.id.kind == Cause::Fault && impact.harm == Harm::LostTime && workload.is_some() => (
+            "keep requests away from pods that are Ready and cannot be reached",
+            format!(
+                "let the proxy before {root} retry a failed connection on another pod, or have its load balancer check each pod, with IP targets or externalTrafficPolicy Local"
+            ),
         ),
         _ if cause.id.kind.is(Role::Unexplained) || cause.id.kind == Cause::Fault => {
             ("ekssim has no patch for it", "ekssim has no patch for that".to_owned())

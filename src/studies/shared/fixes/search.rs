@@ -61,8 +61,11 @@ pub(crate) fn loader_at_load_of<'a>(
     load: ModelLoader<'a>,
 ) -> impl Fn(&[String]) -> Option<Model> + use<'a> {
     let is_quiet = Spec::of(judged).quiet_hour().is_some();
+    let on_worst_node = judged.objects.workload_on_worst_node.map(|index| judged.workload_full_name(index));
     move |sets| {
         let mut model = load(sets)?;
+        let is_on_worst_node = |index: &usize| Some(model.workload_full_name(*index)) == on_worst_node;
+        model.objects.workload_on_worst_node = (0..model.deployments.len()).find(is_on_worst_node);
         if is_quiet {
             scenarios::quiet_hour::scale_in(&mut model);
         }
@@ -225,6 +228,10 @@ impl<'a> Search<'a> {
         // that has a remedy to test.
         while let Some(sample) = self.run_version(&self.current_version.clone())? {
             unreproduced_goals.retain(|goal| sample.gap_to_goal(goal, 1.0) == 0.0);
+            if !start.changes.is_empty() {
+                // A goal may have held only because a weakness kept an operation from starting.
+                self.goals.iter_mut().for_each(|goal| goal.needs_improvement |= sample.gap_to_goal(goal, 1.0) > 0.0);
+            }
             self.apply_greedily(sample, &mut known)?;
             let has_changed = self.current_version.sets() != start.sets();
             if self.runs_per_zone >= max_runs

@@ -105,7 +105,7 @@ impl SearchState<'_> {
         };
         let Some(current) = self.candidate_states.iter().position(is_current) else { return Ok(()) };
         let candidate = self.candidate_states[current].candidate;
-        let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(other.findings.replications);
+        let task = Task::new(&candidate.model, self.runner.options).with_verdict_after(other.findings.replications);
         let trial = self.runner.run_task(&task)?;
         if run_analysis::rejection_reason_for_early_scale_up(candidate, &trial).is_none()
             && (shrinks || !run_analysis::is_clearly_worse(&trial, other))

@@ -153,7 +153,8 @@ impl SearchState<'_> {
             return Ok(None);
         }
         let runs = task.first_batch_size().saturating_mul(RARE_FAILURE_RUNS_FACTOR).min(task.max_runs());
-        let task = Task { checks_for_early_miss: false, ..task.with_exact_runs(runs.max(trial.findings.replications)) };
+        let task =
+            Task { checks_for_early_miss: false, ..task.with_verdict_after(runs.max(trial.findings.replications)) };
         let longer = self.runner.run_task(&task)?;
         Ok(self.avoidable_failures(at, &longer).filter(is_unproven).map(|failing| failing.rejection_reason()))
     }

@@ -63,8 +63,10 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
         audit.weaknesses.iter().filter(|weakness| weakness.decides).map(|weakness| weakness.name.as_str()).collect();
     let pauses = audit.within_limit.iter().map(|outage| {
         let time = show(Unit::Seconds, outage.downtime_s);
-
-        let text = if audit.is_excused(outage) { format!("{time} (excused)") } else { time };
+        let text = match outage.limit_s {
+            Some(limit_s) => format!("{time} (limit {})", show(Unit::Seconds, limit_s)),
+            None => time,
+        };
         let cell =
             Cell { severity: Severity::WithinLimit, text, phrase: None, finding: None, downtime_s: outage.downtime_s };
         (&outage.service, std::slice::from_ref(&outage.incident), cell)

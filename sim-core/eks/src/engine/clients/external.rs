@@ -20,11 +20,8 @@ pub struct ExternalClientState {
     pub origin: Origin,
     /// The number of requests so far, including retries. It is part of the seed of each request's random numbers.
     pub requests: u32,
-    /// The periods in which all of the client's requests failed.
+    /// The periods in which all of the client's requests failed, or its host had no power.
     pub outage: OutageTracker,
-    /// The outages that the client's user experiences. Unlike `outage`, they include periods in which the client's host
-    /// has no power.
-    pub users_outage: OutageTracker,
     /// The number of CI jobs that failed on their last attempt.
     pub jobs_failed: u64,
     command_count: u32,
@@ -49,7 +46,6 @@ impl ExternalClientState {
             origin,
             requests: 0,
             outage: OutageTracker::default(),
-            users_outage: OutageTracker::default(),
             jobs_failed: 0,
             command_count: 0,
             failed_attempts: BTreeMap::new(),

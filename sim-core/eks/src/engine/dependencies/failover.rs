@@ -263,6 +263,14 @@ impl DependencyState {
         self.failover_ends_at.is_some()
     }
 
+    /// Returns the zone of the primary, if that is one of the plan's.
+    pub fn primary_zone(&self) -> Option<ZoneId> {
+        match self.instances[self.primary].zone {
+            Some(InstanceZone::Planned(zone)) => Some(zone),
+            _ => None,
+        }
+    }
+
     /// Returns whether a healthy standby is available for promotion.
     pub(super) fn has_healthy_standby(&self) -> bool {
         self.healthy_standby().is_some()

@@ -1,7 +1,8 @@
-//! Randomly selects the nodes and pods that a fault acts on.
+//! Selects the nodes and pods that a fault acts on.
 //!
 //! The candidates of a fault are the nodes or pods that match its target. The fault selects a fraction or a fixed
-//! number of the running candidates, and always at least one.
+//! number of the running candidates at random, and always at least one. A fault on the worst node selects the most
+//! exposed one.
 //!
 //! A reversible fault can also select candidates that are temporarily down. This happens if the fault targets all
 //! candidates, or more candidates than are running. For example, a packet loss fault on all nodes must also affect a
@@ -16,7 +17,7 @@ use crate::fault::Target;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
 use crate::plan::{NodeChoice, PodChoice};
-use crate::spec::Spec;
+use crate::spec::{ServiceGraph, Spec};
 use sim_kernel::{RunKey, StreamId};
 
 const DEFAULT_SELECTION_STREAM: StreamId = StreamId::new("disturbance/lot");
@@ -44,9 +45,35 @@ pub(crate) struct TargetSelector<'a> {
     pub(super) model: &'a Model,
     pub(super) key: RunKey,
     pub(super) cluster: &'a ClusterState,
+    pub(super) graph: &'a ServiceGraph,
 }
 
 impl TargetSelector<'_> {
+    pub(super) fn select_nodes(&self, fault: &ActiveFault, choice: NodeChoice) -> Vec<NodeId> {
+        let mut candidates = self.candidate_nodes(fault, choice);
+        if self.model.objects.worst_node_faults.contains(&(fault.step_index as usize)) {
+            let exposures = self.node_exposures();
+            let rank = |it: &Candidate<NodeId>| (it.state == CandidateState::Running, exposures[it.id.index()]);
+            let worst = candidates.iter().map(rank).max();
+            candidates.retain(|candidate| Some(rank(candidate)) == worst);
+        }
+        self.draw_targets(fault, candidates, choice.share, choice.count)
+    }
+
+    /// Returns the nodes that the faults of `model` would select now.
+    pub(crate) fn nodes_hit_by(&self, model: &Model) -> Vec<NodeId> {
+        let (selector, mut nodes) = (TargetSelector { model, ..*self }, Vec::new());
+        for step in Spec::of(model).steps() {
+            if let Some(fault) = step.fault()
+                && let Target::Nodes(choice) | Target::Kubelets(choice) = fault.target
+            {
+                let fault = ActiveFault::new(step.index() as u32, &fault, step.start_time(), None);
+                nodes.extend(selector.select_nodes(&fault, choice));
+            }
+        }
+        nodes
+    }
+
     /// Selects `count` candidates at random or, without a count, `fraction` of them. Running ones are taken first.
     pub(super) fn draw_targets<Id>(
         &self,

@@ -152,6 +152,13 @@ impl ApiRequestMetrics {
         }
     }
 
+    /// Counts a request that was due while its client's host had no power.
+    pub(crate) fn record_unsent_request(&mut self, now: SimTime, class: ClientClass) {
+        if !self.is_disabled {
+            self.logs[class as usize].record_not_served(Missed::one(now), 1);
+        }
+    }
+
     /// Records a period in which all requests of a client failed.
     pub fn record_outage(&mut self, class: ClientClass, outage: SimDuration) {
         let longest = &mut self.longest_outages[class as usize];
@@ -163,8 +170,13 @@ impl ApiRequestMetrics {
         self.verb_stats_of_class(class).map(|verb| verb.max_latency).max().unwrap_or(SimDuration::ZERO)
     }
 
-    /// Returns the numbers of a class's successful and failed requests after the warm-up.
-    pub(crate) fn success_and_failure_counts(&self, class: ClientClass) -> [u64; 2] {
+    /// Returns the numbers of a class's due requests that were served, and that were not.
+    pub(crate) fn due_counts(&self, class: ClientClass) -> [u64; 2] {
+        [self.logs[class as usize].served, self.logs[class as usize].not_served]
+    }
+
+    /// Returns the numbers of a class's successful and failed attempts after the warm-up.
+    fn success_and_failure_counts(&self, class: ClientClass) -> [u64; 2] {
         self.verb_stats_of_class(class).fold([0, 0], |[successes, failures], verb| {
             [successes + verb.success_count(), failures + verb.failure_count()]
         })
@@ -186,7 +198,7 @@ impl ApiRequestMetrics {
     /// Returns the overall API availability, followed by the availability, latency and longest outage of each client
     /// class.
     pub fn measures(&self) -> Vec<Metric> {
-        let due = |class: ClientClass| [self.logs[class as usize].served, self.logs[class as usize].not_served];
+        let due = |class: ClientClass| self.due_counts(class);
         let mut metrics =
             vec![build_metric("api.availability", success_rate(classes_in_overall_availability().map(due)))];
         for class in ClientClass::ALL {

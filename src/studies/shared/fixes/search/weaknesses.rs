@@ -126,9 +126,8 @@ impl Search<'_> {
             );
         }
         let mut seen = self.harm_in(&self.original_model, &harmful)?;
-        for other in
-            (0..evidence.findings.replications).take(SURVEYED_PLACEMENTS_MAX).filter(|it| !harmful.contains(it))
-        {
+        let replications = evidence.findings.runs.iter().map(|run| run.replication);
+        for other in replications.take(SURVEYED_PLACEMENTS_MAX).filter(|it| !harmful.contains(it)) {
             if evidence.services_down.iter().any(|service| seen.iter().all(|it| it.impact.service != *service)) {
                 seen.extend(self.harm_in(&self.original_model, &SortedSet::from_iter([other]))?);
             }

@@ -46,10 +46,9 @@ impl World {
     pub(crate) fn on_external_command_due(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
         self.schedule_next_external_command(now, client, calendar);
         if self.clients.is_external_client_host_down(&self.zones, client) {
-            return self.metrics.clients.record_unsent_request(
-                now,
-                self.vpc.kind_of(self.clients.external_clients[client as usize].origin.site),
-            );
+            let external = &self.clients.external_clients[client as usize];
+            self.metrics.requests.record_unsent_request(now, external.class.into());
+            return self.metrics.clients.record_unsent_request(now, self.vpc.kind_of(external.origin.site));
         }
         let op = match self.clients.external_clients[client as usize].class {
             ExternalClient::Ci => ApiOp::Apply(command),
@@ -63,9 +62,7 @@ impl World {
         self.run_external_client_command(now, client, op, calendar);
     }
 
-    /// Abandons the commands of the external clients in a zone that has lost power. This counts as an outage for the
-    /// users of these clients. It does not count as an outage in the API request metrics, because the clients send no
-    /// requests that could fail.
+    /// Abandons the commands of the external clients in a zone that has lost power. Their outage begins.
     pub(crate) fn stop_external_clients_in_zone(&mut self, now: SimTime, zone: ZoneId) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
@@ -79,7 +76,7 @@ impl World {
         let is_user_in_zone =
             |origin: &Origin| origin.place == NetworkLocation::Zone(zone) && origin.site != SiteId::CONTROL_PLANE;
         for external in self.clients.external_clients.iter_mut().filter(|external| is_user_in_zone(&external.origin)) {
-            external.users_outage.record_failure(now);
+            external.outage.record_failure(now);
         }
     }
 

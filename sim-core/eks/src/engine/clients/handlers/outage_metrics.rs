@@ -5,6 +5,7 @@
 use crate::api_op::{ApiOp, Caller, ClientClass, Outcome, Resource, WorkKind};
 use crate::engine::clients::outage::OutageTracker;
 use crate::engine::metrics::requests::schedule::{Attempt, Missed, candidate_period};
+use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::plan::WorkloadCall;
 use sim_kernel::{SimDuration, SimTime};
@@ -44,16 +45,10 @@ impl World {
             // clients are an exception, because some of them send only cached reads.
             return;
         }
-        if let (Caller::External(client), Some(metrics_index)) = (caller, metrics_index) {
-            let outage = &mut self.clients.external_clients[client as usize].users_outage;
-            if let Some(duration) = outage.record_outcome(now, started_at, outcome) {
-                self.metrics.clients.record_outage(metrics_index, duration);
-            }
-        }
         let outage = outage_tracker(self, caller);
         if let Some(duration) = outage.record_outcome(now, started_at, outcome) {
             self.metrics.requests.record_outage(op.class(), duration);
-            if let (Caller::Workload(_), Some(metrics_index)) = (caller, metrics_index) {
+            if let (Caller::Workload(_) | Caller::External(_), Some(metrics_index)) = (caller, metrics_index) {
                 self.metrics.clients.record_outage(metrics_index, duration);
             }
         }
@@ -84,8 +79,9 @@ impl World {
                 self.metrics.requests.record_outage(class, duration);
             }
         }
-        for external in &self.clients.external_clients {
-            if let Some(duration) = external.users_outage.longest_unresolved_outage(end) {
+        // The runaway clients, which fill etcd, are no client of the scenario.
+        for external in self.clients.external_clients.iter().filter(|it| it.origin.site != SiteId::CONTROL_PLANE) {
+            if let Some(duration) = external.outage.longest_unresolved_outage(end) {
                 self.metrics.clients.record_outage(self.vpc.kind_of(external.origin.site), duration);
             }
         }

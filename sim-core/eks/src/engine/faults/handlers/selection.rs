@@ -18,7 +18,8 @@ const NO_RUNNING_TARGET_MESSAGE: &str = "fault has no effect: none of its target
 
 impl World {
     pub(crate) fn fault_target_selector(&self) -> TargetSelector<'_> {
-        TargetSelector { model: &self.model, key: self.key, cluster: &self.cluster }
+        let graph = self.metrics.service_graph().graph();
+        TargetSelector { model: &self.model, key: self.key, cluster: &self.cluster, graph }
     }
 
     /// Returns whether the run has what a fault needs to have any effect.
@@ -83,7 +84,7 @@ impl TargetSelector<'_> {
     ) -> Result<(), &'static str> {
         let (is_found, reason) = match fault.target {
             Target::Nodes(choice) | Target::Kubelets(choice) => {
-                let nodes = self.draw_targets(fault, self.candidate_nodes(fault, choice), choice.share, choice.count);
+                let nodes = self.select_nodes(fault, choice);
                 fault.nodes.extend(nodes.iter().map(|node| (*node, self.cluster.nodes[node.index()].generation())));
                 (!nodes.is_empty(), NO_RUNNING_TARGET_MESSAGE)
             }

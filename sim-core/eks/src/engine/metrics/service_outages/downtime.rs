@@ -7,8 +7,8 @@ use super::evidence::{Confirmed, confirm};
 use super::requests::RequestOutage;
 use super::stream::Stream;
 use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod, push_bounded};
+use crate::objects::ServiceLimits;
 use crate::objects::measurement_times::WAIT_FOR_REPAIR_MIN;
-use crate::objects::{Dependency, ServiceLimits};
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
 use crate::spec::{MemberState, ServiceFailure, ServiceGraph, StoreFailure};
 use sim_kernel::{CompactSort, SimDuration, SimTime};
@@ -35,14 +35,12 @@ pub(super) struct MemberChange {
     failure: OwnFailure,
     /// Whether the member is down because it has not started yet.
     never_ran: bool,
-    /// Whether the member is a managed database whose failover completes within the time that AWS documents.
-    is_documented_failover: bool,
 }
 
 impl MemberChange {
     fn new(at: SimTime, member: usize, state: MemberState) -> MemberChange {
         let failure = OwnFailure::NoServingPod;
-        MemberChange { at, member, state, failure, never_ran: false, is_documented_failover: false }
+        MemberChange { at, member, state, failure, never_ran: false }
     }
 
     fn down(at: SimTime, member: usize, failure: OwnFailure) -> MemberChange {
@@ -80,21 +78,11 @@ pub(super) fn workload_changes(
 }
 
 /// Converts the outages of an external dependency to state changes.
-pub(super) fn dependency_changes(member: usize, spec: &Dependency, outages: &[DependencyOutage]) -> Vec<MemberChange> {
+pub(super) fn dependency_changes(member: usize, outages: &[DependencyOutage]) -> Vec<MemberChange> {
     let mut changes = vec![MemberChange::new(SimTime::ZERO, member, MemberState::Works)];
     for outage in outages {
         let failure = if outage.fails_over { OwnFailure::PrimaryFailover } else { OwnFailure::DependencyUnavailable };
-        let down = MemberChange::down(outage.from, member, failure);
-        let is_documented = |restored: &SimTime| {
-            outage.promoted.is_some()
-                && spec.kind.documented_failover_time().is_some_and(|time| *restored - outage.from <= time)
-        };
-        let restored = outage.restored.filter(is_documented);
-        changes.push(MemberChange { is_documented_failover: restored.is_some(), ..down });
-        // Downtime beyond the clients' usual reconnection time does not count as part of the documented failover.
-        let reconnected = restored.map(|restored| restored + Dependency::DNS_TTL + Dependency::CLIENT_DEAD_AFTER);
-        let late = reconnected.filter(|at| outage.until.is_none_or(|until| *at < until));
-        changes.extend(late.map(|at| MemberChange { at, ..down }));
+        changes.push(MemberChange::down(outage.from, member, failure));
         changes.extend(outage.until.map(|until| MemberChange::new(until, member, MemberState::Works)));
     }
     changes
@@ -117,8 +105,6 @@ struct Period {
 /// The downtime of one service so far.
 #[derive(Clone, Debug, Default)]
 struct AccumulatedDowntime {
-    /// The periods that do not count against a default limit.
-    failovers: Vec<Range<SimTime>>,
     never_ran: bool,
     /// All periods, in time order.
     periods: Vec<Period>,
@@ -139,8 +125,6 @@ pub(super) struct Downtime {
     pub record: ServiceDowntime,
     /// The periods of it that no request shows.
     pub without_requests: Vec<Range<SimTime>>,
-    /// The periods in which a database that it calls fails over as documented, whether or not that takes it down.
-    pub failovers: Vec<Range<SimTime>>,
 }
 
 /// Returns the downtime of each service of the graph between `start` and `end`. `assumed_faults` has the periods of the
@@ -156,8 +140,7 @@ pub(super) fn service_downtimes(
     let mut tallies = evaluate_graph(graph, changes, failing_lookups, (start, end));
     let mut periods = Vec::new();
     for (tally, stream) in tallies.iter_mut().zip(requests.streams) {
-        let failovers = tally.failovers.clone();
-        periods.push((tally.keep_confirmed(graph, stream.as_ref(), requests.error_rate, end), failovers));
+        periods.push(tally.keep_confirmed(graph, stream.as_ref(), requests.error_rate, end));
     }
     // A service can be blamed for another's failed requests only once its own outages are known.
     let (own, caused): (Vec<_>, Vec<_>) = requests.outages.iter().partition(|outage| outage.origin.is_none());
@@ -165,9 +148,9 @@ pub(super) fn service_downtimes(
         add_request_outage(outage, &mut tallies);
     }
     let mut downtimes = Vec::new();
-    for (service, (tally, (without_requests, failovers))) in tallies.iter().zip(periods).enumerate() {
+    for (service, (tally, without_requests)) in tallies.iter().zip(periods).enumerate() {
         let record = tally.to_record(graph, service, assumed_faults, end);
-        downtimes.push(Downtime { record, without_requests, failovers });
+        downtimes.push(Downtime { record, without_requests });
     }
     downtimes
 }
@@ -221,17 +204,13 @@ fn can_show(stream: &Stream<'_>, reason: Reason, graph: &ServiceGraph) -> bool {
 fn add_request_outage(outage: &RequestOutage, tallies: &mut [AccumulatedDowntime]) {
     if let Some((origin, kind)) = outage.origin {
         let clip = |from: SimTime, until: SimTime| from.max(outage.period.start)..until.min(outage.period.end);
-        let AccumulatedDowntime { periods, failovers, .. } = tallies[origin].clone();
-        for period in periods {
+        for period in tallies[origin].periods.clone() {
             let root = match period.reason {
                 Reason::Needs { root, .. } => root,
                 Reason::Own(_) => origin,
             };
             let reason = Reason::Needs { service: origin, kind, root };
-            for added in tallies[outage.service].fill(clip(period.from, period.until), reason) {
-                let excused = failovers.iter().map(|it| it.start.max(added.start)..it.end.min(added.end));
-                tallies[outage.service].failovers.extend(excused.filter(|period| !period.is_empty()));
-            }
+            tallies[outage.service].fill(clip(period.from, period.until), reason);
         }
     }
     tallies[outage.service].fill(outage.period.clone(), Reason::Own(outage.failure));
@@ -260,11 +239,6 @@ fn add_interval(
     tallies: &mut [AccumulatedDowntime],
 ) {
     let failures = graph.failures(&members.iter().map(|member| member.state).collect::<Vec<_>>());
-    let without_failovers = members.iter().any(|member| member.is_documented_failover).then(|| {
-        let state =
-            |member: &MemberChange| if member.is_documented_failover { MemberState::Works } else { member.state };
-        graph.failures(&members.iter().map(state).collect::<Vec<_>>())
-    });
     let failed_service_of = |member: usize| {
         let services = graph.services_of(member);
         services.iter().find(|service| failures[**service].is_some()).or(services.first()).copied()
@@ -285,10 +259,6 @@ fn add_interval(
                 Reason::Needs { service: needed, kind, root }
             }
         };
-        let is_only_failover = without_failovers.as_ref().is_some_and(|failures| failures[service].is_none());
-        if is_only_failover && !lacks_dns {
-            tally.failovers.push(from..until);
-        }
         tally.never_ran |= tally.periods.is_empty() && members[failure.root()].never_ran;
         tally.add(Period { from, until, reason });
     }
@@ -312,7 +282,7 @@ impl AccumulatedDowntime {
         error_rate: f64,
         end: SimTime,
     ) -> Vec<Range<SimTime>> {
-        let (failovers, mut without_requests) = (std::mem::take(&mut self.failovers), Vec::<Range<SimTime>>::new());
+        let mut without_requests = Vec::<Range<SimTime>>::new();
         for Period { from, until, reason } in std::mem::take(&mut self.periods) {
             let parts = match stream.filter(|stream| can_show(stream, reason, graph)) {
                 Some(stream) => confirm(stream, from..until, error_rate, end),
@@ -320,8 +290,6 @@ impl AccumulatedDowntime {
             };
             for Confirmed { period, is_in_requests } in parts {
                 self.add(Period { from: period.start, until: period.end, reason });
-                let excused = failovers.iter().map(|it| it.start.max(period.start)..it.end.min(period.end));
-                self.failovers.extend(excused.filter(|it| !it.is_empty()));
                 match without_requests.last_mut() {
                     _ if is_in_requests => {}
                     Some(last) if last.end == period.start => last.end = period.end,
@@ -333,8 +301,8 @@ impl AccumulatedDowntime {
         without_requests
     }
 
-    /// Adds the parts of `span` that no period covers yet, and returns them.
-    fn fill(&mut self, span: Range<SimTime>, reason: Reason) -> Vec<Range<SimTime>> {
+    /// Adds the parts of `span` that no period covers yet.
+    fn fill(&mut self, span: Range<SimTime>, reason: Reason) {
         let (mut gaps, mut from) = (Vec::new(), span.start);
         for period in self.periods.iter().filter(|period| period.from < span.end && period.until > span.start) {
             gaps.push(from..period.from);
@@ -348,7 +316,6 @@ impl AccumulatedDowntime {
         for period in periods {
             self.add(period);
         }
-        gaps
     }
 
     /// Returns the latest period and the longest others, in time order.
@@ -383,13 +350,9 @@ impl AccumulatedDowntime {
         let service = &graph.services()[index];
         let is_down_at_end = self.periods.last().is_some_and(|period| period.until == end);
         let down: SimDuration = self.periods.iter().map(|period| period.until - period.from).sum();
-        let excused: SimDuration = match service.has_default_limit {
-            true => self.failovers.iter().map(|period| period.end - period.start).sum(),
-            false => SimDuration::ZERO,
-        };
         let awaited = if is_down_at_end || self.never_ran { None } else { self.longest_awaited_fault(assumed_faults) };
         let status = match service.limit {
-            Some(limit) if down - excused > limit => LimitStatus::Over,
+            Some(limit) if down > limit => LimitStatus::Over,
             Some(_) if awaited >= Some(ServiceLimits::DEFAULT_OTHER) => LimitStatus::Over,
             // A shorter fault may end before Kubernetes would have replaced the pods.
             Some(_) if awaited.is_some() && !service.has_default_limit => LimitStatus::Undecided,
@@ -410,7 +373,7 @@ impl AccumulatedDowntime {
             is_dependency: service.is_dependency,
             is_public: service.is_public,
             down,
-            excused,
+            excused: SimDuration::ZERO,
             limit: service.limit,
             status,
             lost: down,

@@ -32,6 +32,7 @@ pub(crate) struct ServiceGraphMetrics {
     graph: Arc<ServiceGraph>,
     conditions: Conditions,
     recovery: ReplicaRecovery,
+    counts_volume_waits: bool,
     /// The history of DNS failures at resolvers outside the service graph, in time order.
     failing_lookups: Vec<(SimTime, FailingLookups)>,
     has_fault_without_traffic: bool,
@@ -58,7 +59,8 @@ impl ServiceGraphMetrics {
         let graph = ServiceGraph::of(model);
         let conditions = Conditions::new(model, &graph, workloads, key);
         let recovery = ReplicaRecovery::new(workloads);
-        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, ..Self::default() }
+        let counts_volume_waits = model.objects.service_limits.as_ref().is_some_and(|it| it.counts_volume_waits);
+        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, counts_volume_waits, ..Self::default() }
     }
 
     /// Records that the effect of a fault is unknown for lack of traffic, so that the limits cannot be called met.
@@ -217,7 +219,8 @@ impl ServiceGraphMetrics {
                     )
             )
         };
-        let waiting = WaitingReplicas::of(workload, workloads).filter(|_| self.service_peers(workload).any(works));
+        let waiting = WaitingReplicas::of(workload, workloads)
+            .filter(|_| !self.counts_volume_waits && self.service_peers(workload).any(works));
         self.recovery.update(now, workload, workloads, waiting, is_lost);
     }
 
@@ -242,7 +245,9 @@ impl ServiceGraphMetrics {
         let has_fault_without_traffic = self.has_fault_without_traffic;
         let mut results = ServiceGraphResults { has_fault_without_traffic, ..ServiceGraphResults::default() };
         let assumed_faults = assumed_fault_periods(model);
+        let failed_over = failed_over_dependencies(dependencies);
         let evaluate = |graph: &ServiceGraph, follows_guesses| {
+            let graph = &*graph.with_failovers_of(model, &failed_over);
             let (start, conditions) = (period.counted_from, &self.conditions);
             let mut failed = RequestResults::default();
             for requests in simulations {
@@ -260,10 +265,7 @@ impl ServiceGraphMetrics {
         let (harms, losses) = evaluate(&self.graph, with_guesses.is_none());
         results.requests =
             users::measure(model, &self.graph, [&harms, with_guesses.as_ref().unwrap_or(&harms)], measured);
-        for (service, loss) in losses {
-            let excused = harms[service].downtime.excused;
-            results.request_losses.push(RequestLoss { degraded: loss.degraded.max(excused) - excused, ..loss });
-        }
+        results.request_losses = losses;
         for (service, harm) in self.graph.services().iter().zip(harms) {
             results.add_downtime(model, service, harm.downtime, self.graph.services().len() <= WORKLOADS_TOLD);
         }
@@ -293,13 +295,16 @@ impl ServiceGraphMetrics {
         for (workload, history) in self.conditions.histories().iter().enumerate() {
             changes.extend(workload_changes(workload, history, period, end));
         }
-        for ((spec, record), member) in
-            model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
-        {
-            changes.extend(dependency_changes(member, spec, &record.outages));
+        for (record, member) in dependencies.iter().zip(model.workload_count()..) {
+            changes.extend(dependency_changes(member, &record.outages));
         }
         changes
     }
+}
+
+/// Returns the indices of the dependencies whose standby has taken over.
+fn failed_over_dependencies(records: &[DependencyRecord]) -> Vec<usize> {
+    (0..records.len()).filter(|index| records[*index].outages.iter().any(|it| it.promoted.is_some())).collect()
 }
 
 /// Returns the periods of the faults whose duration is assumed, and not stated by the input.

@@ -54,8 +54,7 @@ pub(super) struct RequestOutage {
 pub(super) struct RequestResults<'a> {
     pub streams: Vec<Stream<'a>>,
     pub outages: Vec<RequestOutage>,
-    /// Each loss, with the index of its service.
-    pub losses: Vec<(usize, RequestLoss)>,
+    pub losses: Vec<RequestLoss>,
 }
 
 /// The failed requests that count against a stream's service.
@@ -110,7 +109,7 @@ impl<'a> RequestReader<'a, '_> {
                     lost: failing.iter().map(|window| window.time_of(window.failed)).sum(),
                     degraded,
                 };
-                results.losses.push((service, loss));
+                results.losses.push(loss);
             }
             results.streams.push(stream);
         }

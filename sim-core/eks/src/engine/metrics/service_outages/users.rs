@@ -58,19 +58,16 @@ pub(super) fn harms<'a>(
 ) -> Vec<ServiceHarm<'a>> {
     let mut harms = Vec::new();
     for ((service, downtime), stream) in graph.services().iter().zip(downtimes).zip(streams) {
-        let Downtime { record: mut downtime, without_requests, failovers } = downtime;
-        let (mut lost, mut excused) = (HarmTime::default(), downtime.excused);
+        let Downtime { record: mut downtime, without_requests } = downtime;
+        let mut lost = HarmTime::default();
         if let Some(stream) = stream.as_ref().filter(|stream| !stream.failing.is_empty()) {
             lost = measured.time_lost(&stream.failures_outside(&without_requests, measured.end));
-            if service.has_default_limit {
-                excused = excused.max(stream.time_lost_in(&failovers));
-            }
         }
         let unseen: SimDuration = without_requests.iter().map(|period| period.end - period.start).sum();
         // The rest of the downtime may show only in the requests of another stream.
         downtime.lost =
             unseen + SimDuration::from_secs_f64(lost.seconds).max((downtime.down - unseen).scaled(error_rate));
-        let doubt = judge_time_lost(service, &mut downtime, excused, lost.is_ongoing);
+        let doubt = judge_time_lost(service, &mut downtime, lost.is_ongoing);
         let is_losing_at_end = lost.is_ongoing || downtime.is_down_at_end;
         harms.push(ServiceHarm { downtime, down_without_requests: without_requests, stream, is_losing_at_end, doubt });
     }
@@ -91,18 +88,12 @@ fn nearest_to_users(mut streams: Vec<Stream<'_>>, end: SimTime) -> Vec<Stream<'_
 }
 
 /// Holds the time lost against the service's limits. A limit that the user set on downtime alone can only raise a
-/// doubt. `excused` is the time lost in the documented failover of a database.
-fn judge_time_lost(
-    service: &GraphService,
-    downtime: &mut ServiceDowntime,
-    excused: SimDuration,
-    is_losing: bool,
-) -> Option<LimitDoubt> {
+/// doubt.
+fn judge_time_lost(service: &GraphService, downtime: &mut ServiceDowntime, is_losing: bool) -> Option<LimitDoubt> {
     let limit = service.lost_limit.map_or(service.limit, DowntimeLimit::duration)?;
-    let excused = if service.lost_limit.is_none() { excused } else { SimDuration::ZERO };
     if downtime.status == LimitStatus::Over {
         None
-    } else if downtime.lost <= limit + excused {
+    } else if downtime.lost <= limit {
         (downtime.status == LimitStatus::Within && (is_losing || downtime.is_down_at_end))
             .then_some(LimitDoubt::StillLosing)
     } else if service.lost_limit.is_none() && !service.has_default_limit {
@@ -261,43 +252,34 @@ fn add_series(
 mod tests {
     use super::*;
 
-    /// Judges a loss of 90 s, of which `excused_s` are a database's failover, under a limit of 60 s on downtime.
-    fn judged(
-        has_default_limit: bool,
-        lost_limit: Option<DowntimeLimit>,
-        excused_s: u64,
-    ) -> (LimitStatus, Option<LimitDoubt>) {
+    /// Judges a loss of 90 s under a limit of 60 s on downtime.
+    fn judged(has_default_limit: bool, lost_limit: Option<DowntimeLimit>) -> (LimitStatus, Option<LimitDoubt>) {
         let service = GraphService {
             limit: Some(SimDuration::from_secs(60)),
             has_default_limit,
             lost_limit,
             ..Default::default()
         };
-        let [lost, excused] = [90, excused_s].map(SimDuration::from_secs);
-        let mut downtime = ServiceDowntime { lost, excused, ..Default::default() };
-        let doubt = judge_time_lost(&service, &mut downtime, excused, false);
+        let mut downtime = ServiceDowntime { lost: SimDuration::from_secs(90), ..Default::default() };
+        let doubt = judge_time_lost(&service, &mut downtime, false);
         (downtime.status, doubt)
     }
 
     #[test]
-    fn default_limit_applies_to_time_lost_and_excuses_a_failover() {
-        assert_eq!(judged(true, None, 0), (LimitStatus::Over, None));
-        assert_eq!(judged(true, None, 30), (LimitStatus::Within, None));
+    fn default_limit_applies_to_time_lost() {
+        assert_eq!(judged(true, None), (LimitStatus::Over, None));
     }
 
     #[test]
     fn stated_limit_on_downtime_only_raises_a_doubt() {
-        assert_eq!(
-            judged(false, None, 0),
-            (LimitStatus::Within, Some(LimitDoubt::TimeLost(SimDuration::from_secs(60))))
-        );
+        assert_eq!(judged(false, None), (LimitStatus::Within, Some(LimitDoubt::TimeLost(SimDuration::from_secs(60)))));
     }
 
     #[test]
-    fn stated_limit_on_time_lost_decides_and_excuses_nothing() {
+    fn stated_limit_on_time_lost_decides() {
         let limit = |seconds| Some(DowntimeLimit::AtMost(SimDuration::from_secs(seconds)));
-        assert_eq!(judged(false, limit(90), 0), (LimitStatus::Within, None));
-        assert_eq!(judged(true, Some(DowntimeLimit::Unlimited), 0), (LimitStatus::Within, None));
-        assert_eq!(judged(true, limit(80), 30), (LimitStatus::Over, None));
+        assert_eq!(judged(false, limit(90)), (LimitStatus::Within, None));
+        assert_eq!(judged(true, Some(DowntimeLimit::Unlimited)), (LimitStatus::Within, None));
+        assert_eq!(judged(true, limit(80)), (LimitStatus::Over, None));
     }
 }
