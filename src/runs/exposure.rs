@@ -13,6 +13,8 @@ use sim_study::{FAILING_FRACTION_MAX, chance_at_most};
 
 /// One placement in this many counts as the most exposed to overload. That is well below the 1 in 10 of a limit.
 const MOST_EXPOSED_ONE_IN: usize = 20;
+/// Half of the pods, in thousandths.
+const HALF: usize = 500;
 
 /// A replication, and the index of one of the failures that are tried in each, such as that of a zone.
 pub(crate) type RunId = (u32, usize);
@@ -28,7 +30,8 @@ struct ZoneKind {
 #[derive(Default)]
 pub(crate) struct Loss {
     zone: ZoneKind,
-    at_risk: Vec<usize>,
+    /// The services at risk, each with whether it loses most of its pods.
+    at_risk: Vec<(usize, bool)>,
     /// The share of its pods that each service with stated traffic loses, in thousandths.
     lost_shares: Vec<(usize, usize)>,
 }
@@ -44,7 +47,8 @@ pub(crate) struct Risk {
 
 #[derive(Clone, Copy)]
 enum Exposure {
-    AtRisk(ZoneKind),
+    /// With whether most pods are lost. A store survives the loss of its primary, but not that of all its members.
+    AtRisk(ZoneKind, bool),
     /// The service loses at least this many thousandths of its pods.
     Loses(usize),
 }
@@ -62,15 +66,15 @@ impl Loss {
         for (index, service) in graph.services().iter().enumerate().filter(|(_, it)| it.is_judged) {
             let primary =
                 service.is_dependency.then(|| placement.primary_zones[service.members[0] - model.workload_count()]);
+            let pods = placement.pods.pods_needed_by(service);
+            let lost_share = 1_000 * pods.iter().filter(|pod| is_lost(pod)).count() / pods.len().max(1);
             if primary.flatten().is_some_and(|zone| zones.contains(&zone))
                 || placement.pods.puts_at_risk(service, &is_lost)
             {
-                loss.at_risk.push(index);
+                loss.at_risk.push((index, lost_share > HALF));
             }
             if model.traffic.servers.iter().any(|server| service.members.contains(&server.deployment)) {
-                let pods = placement.pods.pods_needed_by(service);
-                let lost = pods.iter().filter(|pod| is_lost(pod)).count();
-                loss.lost_shares.push((index, 1_000 * lost / pods.len().max(1)));
+                loss.lost_shares.push((index, lost_share));
             }
         }
         loss
@@ -78,7 +82,7 @@ impl Loss {
 
     /// Returns a loss that puts these services at risk.
     pub fn of_services(at_risk: Vec<usize>) -> Loss {
-        Loss { at_risk, ..Loss::default() }
+        Loss { at_risk: at_risk.into_iter().map(|service| (service, true)).collect(), ..Loss::default() }
     }
 }
 
@@ -99,15 +103,16 @@ impl Risk {
         let (mut at_risk, mut worst_shares) = (SortedSet::new(), SortedMap::<usize, Vec<usize>>::new());
         for (replication, of_replication) in losses.iter().enumerate() {
             for loss in of_replication {
-                at_risk.extend(loss.at_risk.iter().map(|service| (*service, loss.zone)));
+                at_risk.extend(loss.at_risk.iter().map(|(service, is_most)| (*service, loss.zone, *is_most)));
                 for &(service, share) in &loss.lost_shares {
                     let worst = &mut worst_shares.entry(service).or_insert_with(|| vec![0; losses.len()])[replication];
                     *worst = share.max(*worst);
                 }
             }
         }
-        let mut exposures =
-            Vec::from_iter(at_risk.into_iter().map(|(service, zone)| (service, Exposure::AtRisk(zone))));
+        let mut exposures = Vec::from_iter(
+            at_risk.into_iter().map(|(service, zone, is_most)| (service, Exposure::AtRisk(zone, is_most))),
+        );
         for (service, mut shares) in worst_shares {
             shares.compact_sort();
             let share = shares[shares.len() - 1 - shares.len() / MOST_EXPOSED_ONE_IN];
@@ -126,7 +131,7 @@ impl Risk {
     pub fn add_runs(&mut self, replication: u32, losses: &[Loss]) {
         for (failure, loss) in losses.iter().enumerate() {
             let has_risk = match self.exposure {
-                Exposure::AtRisk(zone) => loss.zone == zone && loss.at_risk.contains(&self.service),
+                Exposure::AtRisk(zone, is_most) => loss.zone == zone && loss.at_risk.contains(&(self.service, is_most)),
                 Exposure::Loses(least) => loss.lost_shares.iter().any(|it| it.0 == self.service && it.1 >= least),
             };
             self.runs.extend(has_risk.then_some((replication, failure)));
@@ -135,7 +140,7 @@ impl Risk {
 
     /// Returns whether the service can go down, or loses most of its pods. No verdict is MET until that was simulated.
     pub fn is_severe(&self) -> bool {
-        !matches!(self.exposure, Exposure::Loses(..=500))
+        !matches!(self.exposure, Exposure::Loses(..=HALF))
     }
 
     pub fn is_covered(&self, is_simulated: &dyn Fn(RunId) -> bool) -> bool {
@@ -158,7 +163,7 @@ pub(crate) fn is_rare(exposed: usize, drawn: u32) -> bool {
 pub(crate) fn next_run(risks: &[Risk], drawn: u32, is_simulated: &dyn Fn(RunId) -> bool) -> Option<RunId> {
     let (mut open, mut rare) = (Vec::from_iter(risks.iter().filter(|risk| !risk.is_covered(is_simulated))), Vec::new());
     // A rare risk counts only together with others.
-    rare.extend(open.extract_if(.., |risk| matches!(risk.exposure, Exposure::AtRisk(_))));
+    rare.extend(open.extract_if(.., |risk| matches!(risk.exposure, Exposure::AtRisk(..))));
     if !is_rare(exposed_replications(rare.iter().copied()).len(), drawn) {
         open.extend(rare);
     }
@@ -188,6 +193,13 @@ mod tests {
         assert_eq!(next_run(&risks(&[30, 40, 50]), 72, &first_two), Some((30, 0)));
         assert_eq!(next_run(&risks(&[1, 40, 50]), 72, &first_two), None);
         assert_eq!(next_run(&risks(&[30]), 72, &first_two), None);
+    }
+
+    #[test]
+    fn harmless_failover_does_not_cover_the_loss_of_all_members() {
+        let loss = |replication| vec![Loss { at_risk: vec![(0, replication % 9 == 8)], ..Loss::default() }];
+        let risks = Risk::all(&Vec::from_iter((0..72).map(loss)));
+        assert_eq!(next_run(&risks, 72, &|(replication, _)| replication < 2), Some((8, 0)));
     }
 
     #[test]

@@ -110,7 +110,9 @@ impl StoppingRule {
             StoppingRule::UntilDecided { limit: None }
                 if !has_steps && plan.objectives.iter().all(is_limit) && plan.variants.is_empty() =>
             {
-                AnalysisSchedule::once(plan.replications)
+                // Without a step, only an autoscaler moves pods.
+                let is_left_to_chance = plan.replications == 1 && plan.autoscaler.is_some();
+                AnalysisSchedule::once(if is_left_to_chance { Self::FIRST_IF_EXPENSIVE } else { plan.replications })
             }
             StoppingRule::UntilDecided { limit: None } if is_expensive_to_simulate(plan) => match plan.replications {
                 1 if has_steps => AnalysisSchedule::up_to(Self::FIRST, Self::FIRST_IF_EXPENSIVE),

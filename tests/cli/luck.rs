@@ -106,6 +106,16 @@ fn default_limits_do_not_loosen_a_stated_recovery_time() {
 }
 
 #[test]
+fn rollout_that_outlasts_the_run_is_open() {
+    let tables = format!(
+        "duration = '5m'\nchanges = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]\n{}",
+        web(3)
+    );
+    assert_verdict("run in.toml --replications 1 --set deployments.web.answers_after=3m", &tables, "open");
+    assert_verdict("run in.toml --replications 1", &tables, "met");
+}
+
+#[test]
 fn failover_has_one_printed_limit_that_other_incidents_lack() {
     let tables = web(3) + DATABASE;
     let failover = scenario("kind = 'dependency.failover', dependency = 'db'", &tables);

@@ -83,6 +83,13 @@ def fargate_pods_in_one_zone(_: int) -> Case:
     return Case("audit --no-fixes", web(2), web(9), profile)
 
 
+def all_members_of_a_store_in_one_zone(_: int) -> Case:
+    profile = 'fargate_profiles = [{ name = "data", selectors = [{ namespace = "data" }] }]\n'
+    store = ', { name = "db", namespace = "data", replicas = %d, availability = "failover", failover_time = "10s" }'
+    tables = scenario(ZONE_A.replace('"a"', '"every"')).replace("true", '{ other = "2m" }')
+    return Case("run", tables + web(3, store % 2), tables + web(3, store % 9), profile)
+
+
 KINDS: list[Callable[[int], Case]] = [
     single_replica_on_one_node,
     slow_replacement_on_another_node,
@@ -91,6 +98,7 @@ KINDS: list[Callable[[int], Case]] = [
     single_replica_on_a_share_of_nodes,
     primary_in_one_zone,
     fargate_pods_in_one_zone,
+    all_members_of_a_store_in_one_zone,
 ]
 
 
@@ -106,7 +114,7 @@ def verdict(program: Path, command: str, text: str) -> str:
 
 
 def check(program: Path, seed: int, seeds: int = 10) -> list[str]:
-    nodes = NODE_COUNTS[seed % len(NODE_COUNTS)]
+    nodes = NODE_COUNTS[sum(divmod(seed, len(KINDS))) % len(NODE_COUNTS)]
     case, draw, problems = KINDS[seed % len(KINDS)](nodes), random.Random(seed), []
     cluster = cluster_of(nodes, case.cluster)
     for index, simulation_seed in enumerate(draw.sample(range(1, 10_000), seeds)):

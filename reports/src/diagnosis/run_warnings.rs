@@ -12,6 +12,7 @@ use crate::results::numbers::show;
 use crate::results::short_answer::format_names;
 use crate::results::{VerdictStatus, summary};
 use serde::{Deserialize, Serialize};
+use sim_eks::Record;
 use sim_eks::objects::Objects;
 use sim_eks::record::{
     CpuRecord, DOWNTIME, DetailedRecord, EventKind, REPLICATED_DOWNTIME, SERVICE_DOWNTIME, service_downtime_metric,
@@ -91,8 +92,8 @@ impl RunWarning {
         // because the explanation of the missed objective already mentions any CPU shortage.
         let judgements = || verdict.objectives.iter().filter(|it| it.objective.decides() && !verdict.missed);
         let misses = judgements().filter_map(met_on_average_warning).map(|text| (MET_ON_AVERAGE_KIND, text));
-        let changes = unfinished_change_warnings(plan, findings, records).filter(|_| judgements().next().is_some());
-        let changes = changes.map(|text| (UNFINISHED_CHANGE_KIND, text));
+        let changes = unfinished_change_warnings(plan, findings, records.iter().map(|it| &it.record));
+        let changes = changes.filter(|_| judgements().next().is_some()).map(|text| (UNFINISHED_CHANGE_KIND, text));
         let outages = judgements().find_map(|judgement| pods_only_warning(judgement, plan, findings, records));
         let outages = outages.map(|text| (PODS_ONLY_KIND, text));
         let egress =
@@ -147,8 +148,8 @@ impl RunWarning {
 fn unfinished_change_warnings<'p>(
     plan: &'p Plan,
     findings: &'p Findings,
-    records: &[DetailedRecord],
-) -> impl Iterator<Item = String> + use<'p> {
+    records: impl Iterator<Item = &'p Record>,
+) -> impl Iterator<Item = String> {
     let is_control_plane_updated = updates_control_plane(plan, records);
     let changes = CHANGE_DURATION_METRICS
         .into_iter()
@@ -168,9 +169,9 @@ fn unfinished_change_warnings<'p>(
 /// Returns whether the control plane is updated during the run, either by a scenario step or because support for its
 /// Kubernetes version ends. The `control_plane.update` metric cannot be used for this check, because it also measures
 /// automatic control plane scaling, which needs no warning.
-fn updates_control_plane(plan: &Plan, records: &[DetailedRecord]) -> bool {
+fn updates_control_plane<'r>(plan: &Plan, mut records: impl Iterator<Item = &'r Record>) -> bool {
     Spec::of_plan(plan).steps().any(StepSpec::updates_control_plane)
-        || records.iter().any(|record| record.timeline.iter().any(|event| event.is(EventKind::ControlPlaneUpdate)))
+        || records.any(|record| record.timeline.iter().any(|event| event.is(EventKind::ControlPlaneUpdate)))
 }
 
 /// Returns a warning if the mean meets an objective that many individual runs miss. This matters because a real
@@ -248,6 +249,12 @@ pub fn is_unfinished_change(warning: &RunWarning) -> bool {
 }
 
 impl Report {
+    /// Returns a warning for each rollout or update of the base scenario that outlasts a run.
+    pub(super) fn unfinished_changes(&self) -> impl Iterator<Item = RunWarning> {
+        let texts = unfinished_change_warnings(&self.plan, &self.findings, self.records.iter());
+        texts.map(|text| RunWarning { kind: UNFINISHED_CHANGE_KIND.to_owned(), text, configuration: None })
+    }
+
     /// Returns all warnings from the runs of the plan and its variants. If there is a warning that the simulation
     /// matches the user's measurements poorly, it comes first.
     pub fn run_warnings(&self) -> Vec<RunWarning> {

@@ -9,6 +9,7 @@ use super::sides::{AFTER, BEFORE, ComparisonInputs};
 use super::unsimulated_changes::has_same_content;
 use crate::tables::imported::Imported;
 use crate::tables::object_references::ReferenceKind;
+use crate::tables::set_overrides::derived_keys::SCHEDULING_KEYS;
 use crate::tables::tree::{Item, Node};
 use sim_eks::objects::SettingGroup;
 use sim_kernel::SortedSet;
@@ -63,6 +64,11 @@ impl Comparison {
         self.scenario_trees.is_none()
             || !self.transitions.is_empty() && settings != [SettingGroup::Databases]
             || self.edits().any(|edit| settings.iter().any(|group| touches(edit, *group)))
+    }
+
+    /// Returns whether the change affects where the pods of an existing workload run.
+    pub fn edits_scheduling(&self) -> bool {
+        self.edits().any(|it| matches!(it.path_segments()[..], ["deployments" | "jobs", _, key, ..] if SCHEDULING_KEYS.contains(&key)))
     }
 
     /// Returns whether the change may harm a workload that is not in the input: it changes the cluster, or takes away

@@ -468,7 +468,8 @@ fn notes_from_diagnostics(
         .chosen
         .map(|it| Diagnostic::new(DiagnosticKind::ChosenInput, "", NoteTopic::INPUT_FIELD, it));
     let mut all = Vec::from_iter(chosen.into_iter().chain(diagnostics.folder.diagnostics));
-    for (line, warning) in diagnostics.warnings {
+    let of_missing_pods = diagnostics.warnings_without_live_pods.into_iter().filter(|_| !diagnostics.has_live_pods);
+    for (line, warning) in diagnostics.warnings.into_iter().chain(of_missing_pods) {
         all.push(Diagnostic { place: place(line), ..warning });
     }
     for Message { line, subject, text } in diagnostics.applied_defaults {

@@ -17,7 +17,9 @@ mod unsupported_kinds;
 pub(crate) use ignored_fields::report_ignored_fields;
 pub(crate) use invalid_values::report_invalid_values;
 pub(crate) use trim::{json_to_node, trim_unread};
-pub(crate) use unsupported_kinds::{is_harmless_kind, missing_pods_warning, report_unsupported_object};
+pub(crate) use unsupported_kinds::{
+    is_harmless_kind, may_describe_pods, missing_pods_warning, report_unsupported_object,
+};
 
 use crate::tables::diagnostics::Impact;
 use crate::text::yaml::Node;

@@ -167,6 +167,10 @@ fn build_from_tree(
     if let Some(imported) = overrides.imported.filter(|_| !source.has_examples(&scenario_tree)) {
         let has_eksctl_file = overrides.eksctl_path.is_some() && !overrides.is_what_if;
         own_scenario::report_conflicts([&scenario_tree, imported.tables], has_eksctl_file, &mut notes, &mut errors);
+    } else if let Some(imported) =
+        overrides.imported.filter(|_| source.is_users() && scenario_tree.get("own_cluster").is_none())
+    {
+        own_scenario::report_replaced_workloads([&scenario_tree, imported.tables], &mut notes, &errors);
     }
     let has_stand_in = !overrides.replaces_cluster
         && overrides.has_workloads()

@@ -16,6 +16,9 @@ pub(crate) struct Diagnostics {
     pub applied_defaults: Vec<Message>,
     /// The warnings, whose places are still line numbers.
     pub warnings: Vec<(Line, Diagnostic)>,
+    /// The warnings that apply unless the input has the pods of a running cluster.
+    pub warnings_without_live_pods: Vec<(Line, Diagnostic)>,
+    pub has_live_pods: bool,
     /// The occurrences that [`Self::add_caveat`] has counted.
     pub caveat_lines: SortedSet<(String, Line)>,
     /// Harm that a dump shows, and contradictions.
@@ -211,6 +214,8 @@ impl Diagnostics {
     pub fn merge(&mut self, others: Diagnostics) {
         self.applied_defaults.extend(others.applied_defaults);
         self.warnings.extend(others.warnings);
+        self.warnings_without_live_pods.extend(others.warnings_without_live_pods);
+        self.has_live_pods |= others.has_live_pods;
         self.defects.extend(others.defects);
         self.account.merge(others.account);
         self.errors.extend(others.errors);

@@ -63,7 +63,7 @@ fn has_whole_cluster(scenario: &Item) -> bool {
     let has_nodes = |cluster: &Item| ["node_groups", "fargate_profiles"].iter().any(|key| cluster.get(key).is_some());
     scenario.text("cluster").is_some()
         || scenario.get("cluster").is_some_and(has_nodes)
-        || ["node_pools", "autoscaler"].iter().any(|key| scenario.get(key).is_some())
+        || scenario.get("node_pools").is_some()
 }
 
 /// Whether one side lists workloads, which the generated pods of the other side cannot join.
@@ -112,6 +112,20 @@ pub(crate) fn report_conflicts(
 }
 
 /// Collects the path and the line of each value of the scenario that differs from the user's.
+/// Names the workloads of a scenario with examples whose stated values give way to a workload of the same name.
+pub(crate) fn report_replaced_workloads([scenario, user]: [&Item; 2], notes: &mut Vec<Diagnostic>, errors: &Errors) {
+    let [stated, own] = [scenario, user].map(|it| it.get("deployments").map_or(&[][..], Item::items));
+    for item in stated {
+        if let Some(name) = item.text("name").filter(|name| own.iter().any(|it| it.text("name") == Some(name))) {
+            let text = format!(
+                "not used, because your workload replaces it. Change that with --set deployments.{name}.KEY=VALUE"
+            );
+            let (place, field) = (errors.format_position(item.line), format!("deployments.{name}"));
+            notes.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, field, text));
+        }
+    }
+}
+
 fn collect_overridden(path: String, [stated, own]: [&Item; 2], found: &mut Vec<(String, Line)>) {
     match (&stated.node, &own.node) {
         (Node::Table(entries), Node::Table(_)) => {

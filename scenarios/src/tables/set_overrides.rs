@@ -5,7 +5,7 @@
 //! when the parameters are resolved. The `additions` submodule implements `--fault`, `--change` and `--objective`.
 
 pub(crate) mod additions;
-pub(super) mod derived_keys;
+pub(crate) mod derived_keys;
 pub(crate) mod implicit_entries;
 mod path;
 

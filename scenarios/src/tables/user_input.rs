@@ -229,7 +229,7 @@ pub(crate) fn extract_user_keys(scenario: Item) -> (Item, Vec<(String, Line, Str
     let is_kept = |key: &str| can_user_provide_key(key) || !is_scenario && RUN_SETTING_KEYS.contains(&key);
     let (kept, others): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(|entry| is_kept(&entry.key));
     let warning = |key: &str| match key {
-        "faults" | "changes" | "variants" | "created" => {
+        _ if ["faults", "changes", "variants", "created"].contains(&key) || RUN_SETTING_KEYS.contains(&key) => {
             Some("ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned())
         }
         "title" | "question" => None,

@@ -35,7 +35,8 @@ struct RunPairs<'a> {
 
 impl<'a> RunPairs<'a> {
     fn new(base: &'a Findings, other: &'a Findings) -> RunPairs<'a> {
-        let rows: Vec<_> = base.runs.iter().zip(&other.runs).filter(|(a, b)| a.replication == b.replication).collect();
+        let others = sim_kernel::SortedMap::from_iter(other.runs.iter().map(|run| (run.replication, run)));
+        let rows = Vec::from_iter(base.runs.iter().filter_map(|run| Some((run, *others.get(&run.replication)?))));
         let label = |findings: &'a Findings, row: &RunRow| findings.cases.get(row.case).map(|case| &case.case.label);
         let have_same_cases = rows.iter().all(|(a, b)| label(base, a).is_some() && label(base, a) == label(other, b));
         let weights =

@@ -1,13 +1,12 @@
 //! Looks for a node whose failure is worse than that of the most exposed one, which the engine takes.
 //!
-//! The placement does not show everything: a StatefulSet's pod is not replaced while its node is silent, and a large pod may
-//! fit nowhere else. So the node of each workload that could fare worse gets one run, and a full trial if that run shows harm.
+//! The placement does not show everything: a StatefulSet's pod is not replaced while its node is silent, and the pods that are
+//! left may be overloaded. So the node of each workload that could fare worse gets one run, and a full trial if that run shows harm.
 
 use super::{RunOutcomes, Task, Trial};
+use crate::RunOptions;
 use crate::runs::placement::{Drawer, Placement};
 use crate::runs::run_source::models_per_fault_zone;
-use crate::{RunOptions, StoppingRule};
-use reports::diagnosis::verdict::limits::is_judged_by_placement;
 use sim_eks::record::DetailedRecord;
 use sim_eks::run::nodes_hit_by;
 use sim_eks::spec::{ServiceGraph, Spec};
@@ -62,7 +61,7 @@ impl Task {
         let first = spec.steps().nth(model.objects.worst_node_faults[0]).expect("the fault is a step");
         let (drawer, graph) = (Drawer::new(model, self.seed, first.start_time())?, ServiceGraph::of(model));
         let (mut found, mut spared, mut groups) = (SortedMap::<usize, Node>::new(), SortedSet::new(), SortedSet::new());
-        for replication in 0..StoppingRule::FIRST {
+        for replication in 0..drawer.first_count {
             let run = drawer.start(replication)?;
             let (placement, hit) = (Placement::of(&run, model), nodes_hit_by(&run, model));
             for service in graph.services().iter().filter(|it| it.is_judged) {
@@ -114,7 +113,7 @@ pub(crate) fn with_node_of(model: &Model, workload: Option<usize>) -> Model {
 }
 
 fn misses_objective(model: &Model, record: &DetailedRecord) -> bool {
-    for objective in model.objectives.iter().filter(|it| it.decides() && is_judged_by_placement(it)) {
+    for objective in model.objectives.iter().filter(|it| it.decides()) {
         let value = record.measures.iter().find(|it| it.name == objective.measure).and_then(|it| it.value);
         if value.is_some_and(|value| !objective.keeps(value)) || record.unfinished.contains(&objective.measure) {
             return true;

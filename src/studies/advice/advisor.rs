@@ -184,7 +184,8 @@ fn evaluate_changes(
     if to_judge.is_empty() {
         std::mem::swap(&mut carried_over, &mut to_judge);
     }
-    let mut with_fewer_objectives = Model::clone(model);
+    // The changes must hold for every node, and not only for the one that showed the miss.
+    let mut with_fewer_objectives = crate::runs::trial::with_node_of(model, None);
     with_fewer_objectives.objectives = to_judge.iter().map(|index| model.objectives[*index].clone()).collect();
     let mut after = Assessment::evaluate(&Arc::new(with_fewer_objectives), seed, runner)?;
     Arc::make_mut(&mut after.model).objectives.clone_from(&model.objectives);

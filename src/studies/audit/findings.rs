@@ -93,6 +93,8 @@ pub(super) struct Evidence {
     pub is_missed: bool,
     /// Whether the placements predict all the harm that the runs show.
     is_predicted: bool,
+    /// The placements in which any command of the same incident does harm that counts. `run` adds those up too.
+    of_incident: Sample,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -147,8 +149,8 @@ impl Finding {
 
     /// Returns whether the drawn placements show that the harm is rarer than a limit allows.
     pub fn is_ruled_out(&self) -> bool {
-        let Evidence { predicted, is_predicted, .. } = &self.command;
-        *is_predicted && is_rare(predicted.harmful.len(), predicted.size)
+        let Evidence { predicted, of_incident, is_predicted, .. } = &self.command;
+        *is_predicted && [predicted, of_incident].iter().all(|it| is_rare(it.harmful.len(), it.size))
     }
 
     /// Returns whether more placements could decide the finding, without simulating them.
@@ -241,14 +243,19 @@ fn is_overload_in(outage: &Finding, loss: &Finding) -> bool {
 /// Pools the evidence of the findings that share an `ekssim run` command, and confirms them if it shows a missed limit.
 fn confirm(survey: &Survey, findings: &mut [Finding]) {
     let mut by_command: SortedMap<Vec<String>, Vec<&mut Finding>> = SortedMap::new();
+    let mut by_case: SortedMap<usize, Sample> = SortedMap::new();
     for finding in findings {
+        if finding.counts {
+            by_case.entry(finding.run.case).or_default().add(&finding.own.predicted);
+        }
         match finding.is_tested() {
             true => by_command.entry(finding.run.sets.clone()).or_default().push(finding),
             false => finding.is_confirmed = finding.is_likely(),
         }
     }
     for findings in by_command.into_values() {
-        let mut command = Evidence::default();
+        let of_incident = by_case.get(&findings[0].run.case).cloned().unwrap_or_default();
+        let mut command = Evidence { of_incident, ..Evidence::default() };
         for finding in &findings {
             command.simulated.add(&finding.own.simulated);
             command.predicted.add(&finding.own.predicted);

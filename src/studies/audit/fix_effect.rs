@@ -120,7 +120,7 @@ impl Confirmation {
             Some(other) => format!("gone, but {} still suffers from {}", main.service, other.id.name()),
             None if longest_s < 1.0 => "gone".to_owned(),
             None => format!(
-                "gone: {} stays within its limit, and is down for up to {} including any excused time",
+                "gone: {} stays within its limit, and is down for up to {}",
                 main.service,
                 show_value(Unit::Seconds, longest_s.round())
             ),

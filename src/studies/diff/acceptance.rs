@@ -73,7 +73,7 @@ impl Diff<'_> {
         })
     }
 
-    fn is_accepted(&self, name: &String) -> bool {
+    pub(super) fn is_accepted(&self, name: &String) -> bool {
         self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some()
     }
 
@@ -110,6 +110,7 @@ impl Diff<'_> {
         if judged.verdict() == Some(VerdictStatus::Open) {
             let unsimulated = self.comparison.unsimulated().iter().filter(|it| it.is_acceptable && !it.is_unused);
             names.extend(unsimulated.map(|it| it.subject.clone()).chain(judged.names_of_gaps()));
+            names.extend(self.unjudged_changes().map(|(name, _)| name).filter(|name| !self.is_accepted(name)));
         }
         for (incident, row) in self.incidents.iter().zip(rows) {
             names.extend(match regression_names(std::slice::from_ref(row))[..] {
@@ -137,7 +138,9 @@ impl Diff<'_> {
         let newest = self.incidents.first().and_then(Incident::newest_model);
         let releases = newest.into_iter().flat_map(|model| Spec::of(model).unrendered_releases());
         let releases = releases.filter_map(|(kind, name)| Defect::name_of_unread_release(kind, name));
-        let of_input = SortedSet::from_iter(self.defects.iter().map(Defect::name).chain(releases));
+        let unjudged = Vec::from_iter(self.unjudged_changes().map(|(name, _)| name));
+        notes.extend(unjudged.iter().filter(|name| self.is_accepted(name)).map(|name| describe(&name)));
+        let of_input = SortedSet::from_iter(self.defects.iter().map(Defect::name).chain(releases).chain(unjudged));
         let is_unused = |name: &&String| !used.contains(name) && !of_input.contains(*name);
         let unused = list(self.comparison.other_accepted_names().iter().filter(is_unused).collect());
         notes.extend(unused.map(|names| format!("--accept names nothing in this result with {names}.")));

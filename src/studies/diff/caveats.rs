@@ -44,7 +44,21 @@ impl Diff<'_> {
             .chain(self.lockout_risk())
             .chain(uncompared)
             .chain(unsimulated)
+            .chain(self.unjudged_changes().filter(|(name, _)| !self.is_accepted(name)).map(|(_, text)| text))
             .collect()
+    }
+
+    /// Returns what no incident judges, each with the name that accepts it.
+    pub(super) fn unjudged_changes(&self) -> impl Iterator<Item = (String, String)> {
+        let new_cluster = self
+            .creates_cluster_with_workloads()
+            .then(|| "the services of a new cluster are not judged by their limits: ekssim audit does that".to_owned());
+        let all = [("not-judged:margins", self.unjudged_margins()), ("not-judged:new-cluster", new_cluster)];
+        all.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?)))
+    }
+
+    pub(super) fn creates_cluster_with_workloads(&self) -> bool {
+        self.comparison.before().is_none() && self.comparison.after().is_some_and(|it| it.has_workloads())
     }
 
     fn lockout_risk(&self) -> Option<String> {
@@ -84,7 +98,6 @@ impl Diff<'_> {
                 "the {heading} is only {value} before the change and without a fault, which can hide regressions{why}"
             )
         }));
-        texts.extend(self.unjudged_margins_caveat());
         texts.extend(self.renamed_services_caveat());
         // An incident whose comparison stops early has fewer replications by design.
         let most_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).max();

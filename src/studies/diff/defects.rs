@@ -74,8 +74,10 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>, scenario: &
 }
 
 fn is_touched_gap(defect: &Defect, comparison: &Comparison) -> bool {
-    (defect.is_of(DiagnosticKind::UnreadFile) || defect.is_of_unread_workloads())
+    let is_field = defect.is_of(DiagnosticKind::UnsimulatedField);
+    (is_field || defect.is_of(DiagnosticKind::UnreadFile) || defect.is_of_unread_workloads())
         && comparison.may_harm_unread_workloads()
+        || is_field && comparison.edits_scheduling()
         || defect.is_of(DiagnosticKind::UnknownSetting) && comparison.depends_on(&defect.settings)
 }
 

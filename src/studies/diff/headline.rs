@@ -27,13 +27,14 @@ impl Diff<'_> {
 
     /// Returns the diff's verdict. The verdict is missed if there is a regression, a reference is broken, or a limit is exceeded, and
     /// inconclusive if a regression cannot be ruled out. If the change creates the cluster, there is nothing to compare
-    /// with, so the result is `None` unless the cost limit is exceeded.
+    /// with, so the result is `None` unless the cost limit is exceeded or its services go unjudged.
     pub(super) fn verdict(&self, rows: &[IncidentResult]) -> Option<VerdictStatus> {
         let has = |finding| rows.iter().any(|row| row.most_severe_finding() == finding);
         if has(MetricFinding::Worse) || self.exceeds_cost_limit(rows) || self.fails_for_removals() {
             Some(VerdictStatus::Missed)
         } else if self.comparison.before().is_none() && self.comparison.after().is_some() {
-            None
+            let is_open = self.creates_cluster_with_workloads() && !self.unsimulated_changes().is_empty();
+            is_open.then_some(VerdictStatus::Open)
         } else if has(MetricFinding::Inconclusive)
             || !self.unsimulated_changes().is_empty()
             || rows.iter().any(IncidentResult::is_mostly_down_before)

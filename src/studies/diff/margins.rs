@@ -119,8 +119,8 @@ impl Diff<'_> {
         result
     }
 
-    /// Returns the caveat that the change lowers a memory limit or a probe's allowance, and that no measurement judges it.
-    pub(super) fn unjudged_margins_caveat(&self) -> Option<String> {
+    /// Says that the change lowers a memory limit or a probe's allowance, and that no measurement judges it.
+    pub(super) fn unjudged_margins(&self) -> Option<String> {
         let MeasuredSides([before, after]) = &MeasuredSides::of(self.at_rest.as_ref()?);
         let ceilings = |model: &Model, index: usize| {
             let probe = main_container(model, index).and_then(|main| main.probe_at_start());

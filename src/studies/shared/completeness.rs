@@ -8,6 +8,7 @@ use reports::diagnosis::scope::Gap;
 use scenarios::audience::has_application;
 use sim_eks::Model;
 use sim_eks::objects::{Defect, DefectKind, DiagnosticKind, SettingGroup, Severity};
+use sim_eks::plan::NodeGroup;
 use sim_eks::spec::{NoteTopic, Spec};
 
 /// How much of the application the input has.
@@ -65,7 +66,7 @@ impl Completeness {
                 "it removes nodes that may run workloads which were not read. Add those workloads, or use ekssim snapshot"
             }
             Completeness::PartlyRead if is_cheaper(changed, today) => {
-                "it has cheaper nodes, or fewer zones or NAT gateways, which may not suit what was not read. Add that, or \
+                "it has cheaper nodes, a lower maximum, or fewer zones or NAT gateways, which may not suit what was not read. Add that, or \
                  use ekssim snapshot"
             }
             _ => return None,
@@ -88,8 +89,18 @@ fn is_cheaper(one: &Model, other: &Model) -> bool {
     let zones = |model: &Model| model.cluster.zones.iter().filter(|zone| zone.in_cluster).count();
     // The order of the groups can change the last digits of the sum.
     price(other).is_finite() && price(one) < 0.999 * price(other)
+        || most_cpus(one) < most_cpus(other)
         || zones(one) < zones(other)
         || one.cluster.network.nat_gateways.len() < other.cluster.network.nat_gateways.len()
+}
+
+/// Returns the vCPUs to which the node groups and NodePools can grow.
+fn most_cpus(model: &Model) -> u64 {
+    let of_group = |group: &NodeGroup| match &group.pool {
+        Some(pool) => pool.cpu_limit.unwrap_or(u64::MAX),
+        None => u64::from(group.max) * u64::from(group.preferred().vcpu()),
+    };
+    model.cluster.node_groups.iter().map(of_group).fold(0, u64::saturating_add)
 }
 
 fn has_only_example_pods(source: &Source<'_>, model: &Model) -> bool {

@@ -99,11 +99,14 @@ pub(super) fn build_result(
     if let Some(miss) = &searcher.miss_of_survivors {
         conclusion = format!("With a zone lost, the pods that are left miss a target on any nodes: {miss}");
     }
+    let misses_in_another_zone = comparisons.rows_by_zone.iter().any(|it| it.outcome == Some(VerdictStatus::Missed));
     let verdict = match verdict {
         _ if !search.confined_workloads.is_empty() || searcher.miss_of_survivors.is_some() => {
             Some(VerdictStatus::Missed)
         }
-        Some(VerdictStatus::Met) if !doubts.is_empty() || !search.assumed_replicas.is_empty() || may_need_more => {
+        Some(VerdictStatus::Met)
+            if !doubts.is_empty() || misses_in_another_zone || !search.assumed_replicas.is_empty() || may_need_more =>
+        {
             Some(VerdictStatus::Open)
         }
         verdict => verdict,
@@ -117,6 +120,7 @@ pub(super) fn build_result(
     let steps = [
         (!search.assumed_replicas.is_empty(), STATE_REPLICAS),
         (may_need_more, SET_REQUESTS),
+        (misses_in_another_zone, "size for the worst zone, with zone = \"every\" in the fault"),
         (lacks_nodes_for_hpa, "lower the HPA's maximum to what you need, or test more nodes with --nodes"),
         (!doubts.is_empty(), "settle the doubt under Judged"),
     ];

@@ -10,6 +10,9 @@ const RELEASE: &str =
     "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: orders, namespace: shop}, spec: {}}";
 const POLICY: &str = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny, namespace: shop}, \
     spec: {podSelector: {}, policyTypes: [Ingress]}}";
+const POD: &str = "{apiVersion: v1, kind: Pod, metadata: {name: db-0, namespace: shop, uid: b2, ownerReferences: \
+    [{apiVersion: apps/v1, kind: StatefulSet, name: db, uid: c3, controller: true}]}, \
+    spec: {containers: [{name: db, image: db, resources: {requests: {cpu: 100m, memory: 64Mi}}}]}}";
 const DIFF: &str = "diff -f cluster.yaml --before web.yaml --after web.yaml";
 
 fn custom_resource(version: &str, kind: &str, spec: &str) -> String {
@@ -50,15 +53,23 @@ fn unread_pods_and_fields_are_gaps_and_their_twins_are_not() {
         custom_resource("kyverno.io/v1", "ClusterPolicy", &spec)
     };
     let gate = |name: &str| worker(&format!("readinessGates: [{{conditionType: {name}}}],"), "");
+    let tidb = custom_resource("pingcap.com/v1alpha1", "TidbCluster", "{tikv: {replicas: 3}}");
+    let live = |object: &str| object.replace("metadata: {", "metadata: {uid: a1, ");
     for (gap, twin) in [
         (FLINK.to_owned(), custom_resource("jetstream.nats.io/v1beta2", "Stream", "{replicas: 3}")),
-        (custom_resource("pingcap.com/v1alpha1", "TidbCluster", "{tikv: {replicas: 3}}"), POLICY.to_owned()),
+        (tidb.clone(), POLICY.to_owned()),
         (worker("schedulerName: volcano,", ""), worker("schedulerName: default-scheduler,", "")),
         (worker("resourceClaims: [{name: gpu}],", ""), worker("misspelled: 1,", "")),
         (worker("", "lifecycle: {postStart: {exec: {command: [warm]}}},"), worker("hostname: worker,", "")),
         (gate("example.com/warm"), gate("target-health.elbv2.k8s.aws/web")),
         (autoscaler("Recreate"), autoscaler("Off")),
         (policy("mutate"), policy("validate")),
+        (
+            worker("runtimeClassName: gvisor,", ""),
+            custom_resource("http.keda.sh/v1alpha1", "HTTPScaledObject", "{replicas: {min: 0, max: 9}}"),
+        ),
+        (format!("{FLINK}\n---\n{POD}"), format!("{}\n---\n{POD}", live(FLINK))),
+        (live(&tidb), format!("{}\n---\n{POD}", live(&tidb))),
     ] {
         assert_eq!(gaps_of(&gap), 1, "{gap}");
         assert_eq!(gaps_of(&twin), 0, "{twin}");
@@ -148,6 +159,24 @@ fn diff_does_not_pass_an_unsimulated_edit_until_it_is_accepted() {
         let (code, screen, _) = dir.run(&command);
         assert_eq!(code, 99, "{screen}");
         assert!(screen.contains(&format!("--accept '{name}'")), "{screen}");
+        assert_eq!(dir.run(&format!("{command} --accept '{name}'")).0, 0, "{name}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn diff_does_not_pass_what_it_could_not_judge_until_it_is_accepted() {
+    let limited = |limit| worker("", "").replace("64Mi}", &format!("64Mi}}, limits: {{memory: {limit}}}"));
+    let scheduled = |more| worker(&format!("schedulerName: volcano, {more}"), "");
+    for (before, after, name) in [
+        (limited("2Gi"), limited("128Mi"), "not-judged:margins"),
+        (scheduled(""), scheduled("nodeSelector: {kubernetes.io/os: linux},"), "not-judged:Pod.spec.schedulerName"),
+    ] {
+        let dir = with_object(&after);
+        let command = format!("{DIFF} --before old.yaml --after it.yaml --replications 2 --brief");
+        dir.write("old.yaml", &before);
+        let (code, screen, _) = dir.run(&command);
+        assert!(code == 99 && screen.starts_with("OPEN") && screen.contains(name), "{screen}");
         assert_eq!(dir.run(&format!("{command} --accept '{name}'")).0, 0, "{name}");
     }
 }

@@ -239,6 +239,8 @@ impl Report {
         warnings
             .extend(self.records.iter().find_map(|it| RunWarning::of_lockout(self.spec(), it, self.details_of(it)?)));
         let objectives = judge_all(&self.plan.objectives, &self.findings);
+        let is_missed = objectives.iter().any(|it| it.objective.decides() && it.outcome == VerdictStatus::Missed);
+        warnings.extend(self.unfinished_changes().filter(|_| !is_missed));
         Evidence::of(self.spec(), &objectives, &Blame::of(&self.diagnoses), &self.blast_radius, &warnings)
     }
 

@@ -102,6 +102,7 @@ pub(crate) fn report_unsupported_object(file: u32, object: &Node, diagnostics: &
             if has_pods && !is_live(object) {
                 diagnostics.warnings.push((line, missing_pods_warning(&subject)));
             } else {
+                diagnostics.warnings_without_live_pods.extend(has_pods.then(|| (line, missing_pods_warning(&subject))));
                 diagnostics.add_ignored_field(kind.to_owned(), IgnoredField::not_modelled(kind, impact, line));
             }
             let reason = if has_pods { "its pods are not in the input" } else { "its kind is not simulated" };
@@ -126,7 +127,18 @@ fn creates_pods(object: &Node, kind: &str) -> bool {
 
 fn describes_pods(node: &Node) -> bool {
     node.peek_items().iter().any(describes_pods)
-        || node.peek_entries().iter().any(|it| KEYS_OF_PODS.contains(&it.key.as_str()) || describes_pods(&it.node))
+        || node.peek_entries().iter().any(|it| {
+            KEYS_OF_PODS.contains(&it.key.as_str()) && may_describe_pods(&it.key, &it.node) || describes_pods(&it.node)
+        })
+}
+
+/// Returns whether the value of a key can be about an object's own pods. A range of replicas is that of an autoscaler.
+pub(crate) fn may_describe_pods(key: &str, value: &Node) -> bool {
+    match key {
+        "replicas" => value.peek("max").is_none(),
+        "resources" => value.peek_items().is_empty(),
+        _ => true,
+    }
 }
 
 /// Rejects a built-in kind that is misspelled (`kind: deployment`) or in the wrong API group (`kind: Deployment` with

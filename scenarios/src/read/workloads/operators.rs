@@ -31,7 +31,8 @@ use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, Wor
 use super::resources::{Resources, to_scenario_units};
 use super::selectors::Labels;
 use super::storage::Claim;
-use crate::read::fields::{is_harmless_kind, missing_pods_warning};
+use crate::read::fields::{is_harmless_kind, may_describe_pods, missing_pods_warning};
+use crate::read::releases::is_live;
 use crate::tables::account::Fate;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
@@ -81,6 +82,8 @@ struct CustomResource {
     /// The PodDisruptionBudgets that the operator creates, each with its name.
     budgets: Vec<(String, Budget)>,
     is_public: bool,
+    /// Whether the resource comes from an API server.
+    is_live: bool,
 }
 
 /// The imported custom resources.
@@ -90,6 +93,7 @@ pub(super) struct OperatorResources {
     /// The owners of the pods and workloads in the input. If a custom resource is in this set, its real pods are known,
     /// so none are derived.
     referenced_owners: SortedSet<CustomResourceKey>,
+    has_live_pods: bool,
     kafka_defaults: KafkaDefaults,
     settings: OperatorSettings,
 }
@@ -103,6 +107,7 @@ impl OperatorResources {
             self.referenced_owners
                 .extend(owner.map(|(kind, name)| (namespace.to_owned(), kind.to_owned(), name.to_owned())));
         }
+        self.has_live_pods |= kind == "Pod" && is_live(object.node);
         let group =
             object.text("apiVersion").and_then(|version| version.split_once('/')).map_or("", |(group, _)| group);
         self.settings.record((group, kind), (namespace, name), object);
@@ -124,7 +129,12 @@ impl OperatorResources {
                 return false;
             }
             _ if is_harmless_kind(object.node) => return false,
-            _ if FIELDS_IMPLYING_PODS.iter().any(|field| spec.node.peek(field).is_some()) => None,
+            _ if FIELDS_IMPLYING_PODS
+                .iter()
+                .any(|key| spec.node.peek(key).is_some_and(|it| may_describe_pods(key, it))) =>
+            {
+                None
+            }
             _ => return false,
         };
         let budgets = reader.derive_budgets(group, kind);
@@ -135,8 +145,16 @@ impl OperatorResources {
         // also reported as unsupported.
         object.mark_all_read();
         let reference = (namespace.to_owned(), kind.to_owned(), name.to_owned());
-        self.resources
-            .insert(reference, CustomResource { line: object.line(), stateful_sets: derived, budgets, is_public });
+        self.resources.insert(
+            reference,
+            CustomResource {
+                line: object.line(),
+                stateful_sets: derived,
+                budgets,
+                is_public,
+                is_live: is_live(object.node),
+            },
+        );
         true
     }
 
@@ -149,7 +167,8 @@ impl OperatorResources {
         notes: &mut Diagnostics,
         diagnostics: &mut Diagnostics,
     ) {
-        for (reference, CustomResource { line, stateful_sets: derived, budgets, is_public }) in
+        diagnostics.has_live_pods |= self.has_live_pods;
+        for (reference, CustomResource { line, stateful_sets: derived, budgets, is_public, is_live }) in
             std::mem::take(&mut self.resources)
         {
             for (name, budget) in budgets {
@@ -175,7 +194,7 @@ impl OperatorResources {
             let Some(derived) = derived else {
                 let mut missing = missing_pods_warning(&object_name);
                 // A dump of the namespace has its pods under another owner, or they have ended.
-                if self.referenced_owners.iter().any(|owner| owner.0 == namespace) {
+                if is_live && self.referenced_owners.iter().any(|owner| owner.0 == namespace) {
                     missing = Diagnostic { kind: DiagnosticKind::MissingInput, settings: Vec::new(), ..missing };
                 }
                 notes.warnings.push((line, missing));
@@ -321,7 +340,7 @@ impl<'a> StatefulSetBuilder<'a> {
         for field in ["additionalPodAffinity", "additionalPodAntiAffinity"] {
             if let Some(terms) = affinity.and_then(|affinity| affinity.get(field)) {
                 pod.diagnostics.warn(
-                    DiagnosticKind::Approximation,
+                    DiagnosticKind::UnsimulatedField,
                     terms.line(),
                     format!("its {field} is not simulated; add the output of kubectl get pods -o yaml"),
                 );

@@ -173,7 +173,7 @@ impl PodTemplateContext {
                         "the RuntimeClass {name} is not in the input, so it is assumed to add no overhead or \
                              node selector"
                     );
-                    self.notes.note_assumption(*line, &pod.diagnostics.display_name, &text);
+                    self.notes.warn(DiagnosticKind::UnsimulatedField, *line, &pod.diagnostics.display_name, text);
                 }
             }
         }

@@ -9,7 +9,7 @@ pub(super) const WORKLOAD_LISTS: [&str; 3] = ["deployments", "jobs", "daemon_set
 
 /// The workload keys that affect scheduling. In a real cluster, a change to any of these keys recreates the pods. The
 /// pod placement recorded in `observed_pods` is then out of date.
-const SCHEDULING_KEYS: [&str; 20] = [
+pub(crate) const SCHEDULING_KEYS: [&str; 20] = [
     "cpu",
     "memory",
     "gpus",

@@ -200,7 +200,7 @@ impl ConstraintWriter<'_> {
         let selected = scope.selected_pods(self.key.kind, &self.pod.labels);
         if selected.is_none() {
             let text = "a constraint with mismatchLabelKeys on the revision or Job label is not simulated";
-            self.warn(DiagnosticKind::Approximation, scope.source_line.0, text);
+            self.warn(DiagnosticKind::UnsimulatedField, scope.source_line.0, text);
         }
         selected
     }

@@ -278,7 +278,7 @@ impl<'a> StatefulSetBuilder<'a> {
         for field in layout.unread {
             if let Some(value) = part.at(field).filter(|value| value.node.text() != Some("0")) {
                 let text = format!("its field {field} is not simulated; add the output of kubectl get pods -o yaml");
-                pod.diagnostics.warn(DiagnosticKind::Approximation, value.line(), text);
+                pod.diagnostics.warn(DiagnosticKind::UnsimulatedField, value.line(), text);
             }
         }
     }
