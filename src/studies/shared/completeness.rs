@@ -98,7 +98,7 @@ fn is_cheaper(one: &Model, other: &Model) -> bool {
 fn most_cpus(model: &Model) -> u64 {
     let of_group = |group: &NodeGroup| match &group.pool {
         Some(pool) => pool.cpu_limit.unwrap_or(u64::MAX),
-        None => u64::from(group.max) * u64::from(group.preferred().vcpu()),
+        None => u64::from(group.max) * group.preferred().vcpu(),
     };
     model.cluster.node_groups.iter().map(of_group).fold(0, u64::saturating_add)
 }
