@@ -26,7 +26,7 @@ const changed = join(root, "changed");
 cpSync(shopFile("manifests"), changed, { recursive: true });
 writeFileSync(join(changed, "cart.yaml"), readFileSync(join(changed, "cart.yaml"), "utf8").replace("replicas: 3", "replicas: 1"));
 
-const OUTAGE = [shopFile("zone-outage.toml"), ...SHOP];
+const OUTAGE = [shopFile("zone-outage.toml"), ...SHOP, "--set", "service_limits=false"];
 const NO_CAPACITY = ["suite-1/zone-lost-no-capacity", ...SHOP, "--set", "network.nat=HighlyAvailable", "--replications", "4"];
 const COMPARE = ["compare", ...OUTAGE, "--try", "network.nat=HighlyAvailable", "--replications", "4"];
 /**

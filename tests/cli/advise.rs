@@ -231,7 +231,7 @@ objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '
 }
 
 #[test]
-fn rollout_blocked_by_a_quota_gets_a_caveat() {
+fn rollout_blocked_by_a_quota_is_open() {
     let text = AdviceJson::for_scenario(&format!(
         "duration = '3m'\n{THREE_NODE_GROUP}deployments = [{{ name = 'web', replicas = 2, cpu = '500m', max_unavailable = '0' }}]
 resource_quotas = [{{ name = 'cpu', cpu = '1' }}]
@@ -239,8 +239,7 @@ changes = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]
 objectives = {{ 'workload.downtime' = '<= 0' }}"
     ))
     .summary_text();
-    assert!(text.starts_with("MET: every objective is already met, but see the caveat below"), "{text}");
-    assert_eq!(text.matches("a rollout does not complete").count(), 1, "{text}");
+    assert!(text.starts_with("OPEN: A rollout does not complete in 2 of 2 runs"), "{text}");
 }
 
 #[test]

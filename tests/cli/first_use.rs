@@ -42,7 +42,7 @@ fn next_after(dir: &TestDir, command: &str) -> (i32, String) {
 /// Follows the `screen` of `ekssim audit .` in a copy of the shop, which the test of the guide to audits has run.
 pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
     assert!(screen.contains("\n        ekssim audit . --patch fix/\nReport "), "{screen}");
-    assert!(screen.contains("Run 2 replicas of payments") && screen.contains("Add a NAT gateway"), "{screen}");
+    assert!(screen.contains("Add a NAT gateway"), "{screen}");
     let mut next = "ekssim audit . --patch fix/".to_owned();
     for _ in 0..8 {
         if let Some((apply, audit)) = next.split_once(" && ") {

@@ -179,7 +179,7 @@ class GivenProgram(ActionTest):
     def test_results_of_an_earlier_release_are_replaced(self) -> None:
         for inputs, verdict in [(UNCHANGED, "met"), ({"files": CLUSTER, "arguments": QUICK_AUDIT}, "open")]:
             with self.subTest(verdict):
-                self.assert_ends(self.run_action(inputs), 0, verdict)
+                self.assert_ends(self.run_action(inputs | {"fail-on-open": "false"}), 0, verdict)
                 (self.workspace / "ekssim-report/.ekssim-files").unlink()
                 self.assert_ends(self.run_action(UNCHANGED), 0, "met")
 

@@ -108,9 +108,12 @@ def check(program: Path, seed: int, is_quick: bool = False) -> list[str]:
             if name in own:
                 pairs["the cluster that it has already"] = (plan["cluster"], commands.run(sets[1:])[1]["cluster"])
             problems += [f"{name}, {what}: {one}, not {other}" for what, (one, other) in pairs.items() if one != other]
+            # A verdict may take a more exposed placement, in which other traffic crosses the zones.
+            measured = commands.run([*sets, "objectives=null"])[0]
             for study, usd in prices.items():
-                if abs(usd / run["usd_a_month"] - 1) > PRICE_TOLERANCE:
-                    problems.append(f"{name} costs {usd:.0f} in {study}, and {run['usd_a_month']:.0f} in run")
+                expected = (run if study == "compare" else measured)["usd_a_month"]
+                if abs(usd / expected - 1) > PRICE_TOLERANCE:
+                    problems.append(f"{name} costs {usd:.0f} in {study}, and {expected:.0f} in run")
     return problems
 
 

@@ -40,7 +40,9 @@ def cluster_of(nodes: int, keys: str = "") -> str:
 
 def web(replicas: int, others: str = "") -> str:
     own = f'{{ name = "web", replicas = {replicas}, pre_stop = "25s", pdb_max_unavailable = "1", {SPREAD} }}'
-    return f'deployments = [{own}{others}]\nload_balancers = [{{ name = "web", type = "alb", readiness_gate = true }}]\n'
+    return (
+        f'deployments = [{own}{others}]\nload_balancers = [{{ name = "web", type = "alb", readiness_gate = true }}]\n'
+    )
 
 
 def scenario(fault: str) -> str:
@@ -52,8 +54,10 @@ def single_replica_on_one_node(_: int) -> Case:
 
 
 def slow_replacement_on_another_node(_: int) -> Case:
-    others = ', { name = "a", replicas = 1, cpu = "1" }, { name = "b", replicas = 1, cpu = "1"%s }'
-    return Case("run node-failure", web(3, others % ', answers_after = "10m"'), web(3, others % ""))
+    others = (
+        ', { name = "a", replicas = %d, cpu = "1" }, { name = "b", replicas = %d, cpu = "1", answers_after = "10m" }'
+    )
+    return Case("run node-failure", web(3, others % (1, 1)), web(3, others.replace("10m", "10s") % (3, 3)))
 
 
 def single_replica_in_one_zone(_: int) -> Case:

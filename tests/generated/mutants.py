@@ -162,7 +162,7 @@ def labelled_mutants() -> list[Mutant]:
         ((2, *replicas), 0),
         ((2, *replicas), 2),
         ((2,), DELETE),
-        ((3, *replicas), 1),
+        ((3, *replicas), 3),
         ((4,), DELETE),
     ]
     return [Mutant(subject, *edit, edit in harmless, is_labelled=True) for edit in harmful + harmless]

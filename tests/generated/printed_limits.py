@@ -50,7 +50,7 @@ def default_limit_in_own_scenario() -> Case:
 
 
 def limits_file_beside_own_scenario() -> Case:
-    return Case("run in.toml -f limits.toml", outage_of(35), outage_of(5))
+    return Case("run in.toml -f limits.toml", outage_of(45), outage_of(5))
 
 
 def long_run() -> Case:

@@ -33,7 +33,7 @@ SECRET = "kq7-Zebra-Lantern-91x"
 CLUSTER = """apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata: {name: shop, region: eu-west-1}
-vpc: {nat: {gateway: HighlyAvailable}, clusterEndpoints: {publicAccess: true, privateAccess: true}}
+vpc: {nat: {gateway: HighlyAvailable}, clusterEndpoints: {publicAccess: true, privateAccess: false}}
 managedNodeGroups: [{name: general, instanceType: m6i.xlarge, desiredCapacity: 3, maxSize: 6, privateNetworking: true}]
 """
 # A public service, which survives every incident with three replicas.

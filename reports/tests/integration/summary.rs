@@ -107,10 +107,10 @@ fn names_cannot_inject_escape_codes() {
 fn objectives_are_judged_by_the_confidence_interval() {
     let verdict = verdict(&common::synthetic_results(8));
     let outcomes: Vec<_> = verdict.objectives.iter().map(|judgement| judgement.outcome).collect();
-    assert_eq!(outcomes, [VerdictStatus::Missed, VerdictStatus::Met, VerdictStatus::Missed, VerdictStatus::Unknown]);
+    assert_eq!(outcomes, [VerdictStatus::Missed, VerdictStatus::Open, VerdictStatus::Missed, VerdictStatus::Unknown]);
     assert!(verdict.missed);
     let outage = &verdict.objectives[1];
-    assert!(!outage.close, "60 s is outside the confidence interval");
+    assert_eq!(outage.missed_runs.0, 1, "an outage must keep its bound in 9 runs of 10, although the mean does");
     assert_eq!(outage.missed_in, [2], "missed only in the run that also lost the etcd leader");
     assert_eq!(outage.missed_runs.1, 8);
 }
@@ -118,9 +118,8 @@ fn objectives_are_judged_by_the_confidence_interval() {
 #[test]
 fn threshold_within_the_confidence_interval_makes_the_objective_inconclusive() {
     let mut results = common::synthetic_results(8);
-    results.plan.objectives.drain(2..);
-    results.plan.objectives.remove(0);
-    results.plan.objectives[0].threshold = 45.0;
+    results.plan.objectives.drain(1..);
+    results.plan.objectives[0].threshold = 0.993;
     let judged = verdict(&results);
     assert!(judged.objectives[0].outcome == VerdictStatus::Open && judged.objectives[0].close && !judged.missed);
     let text = terminal(&results, PLAIN_STYLE);

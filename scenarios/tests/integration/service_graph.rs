@@ -116,8 +116,7 @@ fn public_service_needs_cluster_dns() {
     let dns = "kube-system/coredns";
     assert_eq!(downtime(&record, "default/web").periods[0].reason, needs(dns, NeedKind::Dns, dns));
     assert_eq!(metric(&record, "service.worker.downtime"), 0.0);
-    let over_limit = record.measures.iter().find(|metric| metric.name == "service.over_limit");
-    assert_eq!(over_limit.map(|metric| metric.value), Some(None), "the scenario has no limits");
+    assert_eq!(metric(&record, "service.over_limit"), 2.0, "web and CoreDNS");
 }
 
 #[test]
@@ -239,11 +238,11 @@ fn most_specific_limit_in_the_limits_file_applies() {
 }
 
 #[test]
-fn limits_file_applies_to_a_custom_scenario_only_on_request() {
+fn limits_file_applies_to_a_custom_scenario_until_it_is_turned_off() {
     let limit =
         |scenario, sets: &[&str]| limit_of_web(scenario, "[service_limits]\npublic = \"30s\"", sets).map(|it| it.1);
-    assert_eq!(limit("own.toml", &[]), Ok(None));
-    assert_eq!(limit("own.toml", &["service_limits=true"]), Ok(Some(30.0)));
+    assert_eq!(limit("own.toml", &[]), Ok(Some(30.0)));
+    assert_eq!(limit("own.toml", &["service_limits=false"]), Ok(None));
     assert_eq!(limit("az-failure", &["objectives=null"]), Ok(None));
     assert_eq!(limit("az-failure", &["service_limits.services.shop/web=2m"]), Ok(Some(120.0)));
     let model = load_with_folder("az-failure", &[("web.yaml", MANIFESTS)], &["service_limits.other=none"]);

@@ -175,7 +175,8 @@ fn every_scenario_file_key_is_read() {
     assert!(matches!(plan.steps[17].change, Change::ShiftCluster { zone: ZoneId(1), lasts: Some(_) }));
     let thresholds: Vec<_> = plan.objectives.iter().map(|each| (each.measure.as_str(), each.threshold)).collect();
     let expected = [("api.availability", 0.9995), ("api.latency.p99.admin", 1.0), ("nodes.not_ready_falsely", 5.0)];
-    assert_eq!(thresholds, expected);
+    assert_eq!(thresholds[..3], expected);
+    assert_eq!(thresholds[3], ("service.over_limit", 0.0));
 }
 
 #[test]

@@ -162,10 +162,10 @@ fn replacing_a_node_group_without_create_before_destroy_fails() {
 #[test]
 fn creating_a_cluster_has_no_verdict_and_deleting_one_fails() {
     let none = Resources::new();
-    let result = run_diff(
-        &dir_with_terraform_plan(&none, &cluster_resources(3), &[]),
-        &format!("{PLAN_OPTIONS} {HARMLESS_SCENARIO_OPTIONS}"),
-    );
+    let dir = dir_with_terraform_plan(&none, &cluster_resources(3), &[]);
+    let options = format!("{PLAN_OPTIONS} {HARMLESS_SCENARIO_OPTIONS}");
+    assert_eq!(run_diff(&dir, &options)["verdict"], "open", "nothing judges its workloads");
+    let result = run_diff(&dir, &format!("{options} --accept not-judged:new-cluster"));
     assert!(result["verdict"].is_null() && result["cost"]["before"] == 0.0, "{result}");
     assert!(summary_text(&result).starts_with("This change creates a cluster that costs "), "{result}");
     let cost = result["cost"]["after"].as_f64().unwrap();

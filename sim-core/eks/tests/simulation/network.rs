@@ -62,17 +62,17 @@ fn with_admin_host(mut scenario: TestScenario) -> TestScenario {
 }
 
 /// The admin host's zone is down for 30 minutes, so the host cannot send its commands. This lowers the availability
-/// metric of that client, but not the availability of the API.
+/// of that client, and of its class.
 #[test]
-fn failed_client_host_counts_as_a_client_outage_but_not_as_an_api_outage() {
+fn failed_client_host_is_an_outage_of_the_client_and_its_class() {
     let scenario = with_admin_host(base_scenario(9)).with_zone_a_outage().with_duration_minutes(60);
     let record = scenario.run_to_end();
     let outage = metric_value(&record, "client.admin host.outage");
     assert!((1800.0..2100.0).contains(&outage), "30 minutes, and up to the next command: {outage}");
     let availability = metric_value(&record, "client.admin host.availability");
     assert!((0.25..0.6).contains(&availability), "{availability}");
-    assert!(metric_value(&record, "api.availability.admin") > 0.99);
-    assert!(metric_value(&record, "api.outage.admin") < 60.0, "only running clients count");
+    assert!(metric_value(&record, "api.availability.admin") < 0.9);
+    assert_eq!(metric_value(&record, "api.outage.admin"), outage);
     let route = record.closed_ways.iter().find(|route| route.from == "admin host").expect("a blocked path");
     assert!(route.why.contains("the host is down"), "{route:?}");
 }
