@@ -74,12 +74,12 @@ def single_replica_beside_many_requests(nodes: int) -> Case:
 
 def single_replica_on_a_share_of_nodes(nodes: int) -> Case:
     fault = scenario('kind = "node.stop", share = "25%"')
-    return Case("run", fault + web(1), fault + web(min(nodes, 9)))
+    return Case("run", fault + web(1), fault + web(min(nodes, 9)), "coredns = { replicas = 6 }\n")
 
 
 def primary_in_one_zone(_: int) -> Case:
     database = 'dependencies = [{ name = "db", type = "%s" }]\ncalls = [{ from = "web", to = "db" }]\n'
-    return Case("run", scenario(ZONE_A) + web(3) + database % "rds", scenario(ZONE_A) + web(3) + database % "aurora")
+    return Case("run", scenario(ZONE_A) + web(3) + database % "rds", scenario(ZONE_A) + web(3) + database % "rds-multi-az")
 
 
 def fargate_pods_in_one_zone(_: int) -> Case:

@@ -5,6 +5,7 @@
 
 use super::fields::Errors;
 use super::set_overrides::has_entry_name;
+use super::table_builder::is_same_value;
 use super::tree::{Item, Line, Node};
 use super::user_input::{
     GENERATING_KEYS, TABLES_WITH_SCENARIO_PRECEDENCE, WORKLOAD_LISTS, merge_clients, merge_service_limits,
@@ -44,6 +45,10 @@ fn merge_value(key: &str, stated: &Item, own: &Item) -> Item {
     let (Node::List(stated_items), Node::List(own_items)) = (&stated.node, &own.node) else {
         return own.overridden_by(stated);
     };
+    // An entry without a name cannot be matched, but the same one in both files is one entry.
+    let is_repeated =
+        |item: &&Item| item.get("name").is_none() && stated_items.iter().any(|it| is_same_value(&it.node, &item.node));
+    let own_items = &Vec::from_iter(own_items.iter().filter(|it| !is_repeated(it)).cloned());
     let mut items = match key {
         "clients" => merge_clients(own, stated).items().to_vec(),
         _ => merge_tables_by_name(own_items, stated_items),

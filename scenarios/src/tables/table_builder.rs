@@ -164,7 +164,7 @@ fn have_same_entries(these: &[Entry], those: &[Entry]) -> bool {
     these.len() == those.len() && pairs().all(|(a, b)| a.key == b.key && is_same_value(&a.item.node, &b.item.node))
 }
 
-fn is_same_value(this: &Node, that: &Node) -> bool {
+pub(super) fn is_same_value(this: &Node, that: &Node) -> bool {
     match (this, that) {
         (Node::Table(these), Node::Table(those)) => have_same_entries(these, those),
         (Node::List(these), Node::List(those)) => {

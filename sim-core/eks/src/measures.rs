@@ -111,7 +111,7 @@ macro_rules! class {
             concat!("api.latency.p50.", $class) => Seconds, Down, List, concat!("latency p50, ", $class), concat!("Median latency of successful API requests from ", $class, " clients, measured at the client.");
             concat!("api.latency.p90.", $class) => Seconds, Down, List, concat!("latency p90, ", $class), concat!("90th percentile latency of successful API requests from ", $class, " clients, measured at the client.");
             concat!("api.latency.p99.", $class) => Seconds, Down, List, concat!("latency p99, ", $class), concat!("99th percentile latency of successful API requests from ", $class, " clients, measured at the client.");
-            concat!("api.outage.", $class) => Seconds, Down, List, concat!("longest outage, ", $class), concat!("Longest period in which all API requests from one running ", $class, " client failed. Lists and watches served from a cache are excluded. An ongoing outage counts until the end of the run.");
+            concat!("api.outage.", $class) => Seconds, Down, List, concat!("longest outage, ", $class), concat!("Longest period in which all API requests from one ", $class, " client failed. Lists and watches served from a cache are excluded. A client outside the cluster also counts the time in which its host is down. An ongoing outage counts until the end of the run.");
         }
     };
 }

@@ -5,6 +5,7 @@ use crate::studies::shared::cluster_incidents::Kind;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Cause;
 use reports::diagnosis::cause::Trait;
+use reports::results::audit::Harm;
 use sim_kernel::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
 
@@ -75,7 +76,8 @@ impl Weakness {
     fn of(id: WeaknessId, mut findings: Vec<Finding>, stays_within_limits: bool) -> Weakness {
         findings.compact_sort_by_cached_key(|it| {
             let (impact, audience) = (&it.impact, it.context.audience);
-            let relevance = [impact.cause.id != id, !audience.is_public, !audience.is_user_facing];
+            let is_lesser = impact.harm == Harm::MissingReplicas;
+            let relevance = [impact.cause.id != id, is_lesser, !audience.is_public, !audience.is_user_facing];
             (standing(it), relevance, it.run.case, impact.harm, impact.service != impact.root)
         });
         let main = &findings[0];

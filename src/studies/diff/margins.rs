@@ -134,7 +134,9 @@ impl Diff<'_> {
             let Some(earlier) = earlier.get(&after.workload_full_name(*index)) else { return false };
             let is_judged = |resource| margins.iter().any(|it| (it.workload, it.resource) == (*index, resource));
             let now = ceilings(after, *index);
-            now[0] < earlier[0] && !is_judged(Resource::Memory) || now[1] < earlier[1] && !is_judged(Resource::Startup)
+            // A first probe is judged by the simulated start.
+            let allows_less_time = now[1] < earlier[1] && earlier[1] < u64::MAX;
+            now[0] < earlier[0] && !is_judged(Resource::Memory) || allows_less_time && !is_judged(Resource::Startup)
         };
         let names: Vec<String> =
             (0..after.deployments.len()).filter(is_unjudged).map(|it| after.workload_full_name(it)).collect();

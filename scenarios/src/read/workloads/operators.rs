@@ -194,7 +194,8 @@ impl OperatorResources {
             let Some(derived) = derived else {
                 let mut missing = missing_pods_warning(&object_name);
                 // A dump of the namespace has its pods under another owner, or they have ended.
-                if is_live && self.referenced_owners.iter().any(|owner| owner.0 == namespace) {
+                let may_be_own = |owner: &CustomResourceKey| is_live || owner.2.starts_with(&name);
+                if self.referenced_owners.iter().any(|owner| owner.0 == namespace && may_be_own(owner)) {
                     missing = Diagnostic { kind: DiagnosticKind::MissingInput, settings: Vec::new(), ..missing };
                 }
                 notes.warnings.push((line, missing));

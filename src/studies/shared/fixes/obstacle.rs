@@ -51,7 +51,7 @@ pub(crate) fn obstacle(impact: &Impact, layout: Layout<'_>) -> Obstacle {
         _ if cause.id.kind == Cause::Fault && impact.harm == Harm::LostTime && workload.is_some() => (
             "keep requests away from pods that are Ready and cannot be reached",
             format!(
-                "let the proxy before {root} retry a failed connection on another pod, or have its load balancer check each pod, with IP targets or externalTrafficPolicy Local"
+                "let the proxy before {root} retry a failed connection on another pod, or give its load balancer IP targets"
             ),
         ),
         _ if cause.id.kind.is(Role::Unexplained) || cause.id.kind == Cause::Fault => {
