@@ -31,6 +31,8 @@ class Case:
     weak: str
     twin: str
     cluster: str = ""
+    # A twin that is exposed in two harmless ways needs a run for each.
+    fewest_runs: int = 1
 
 
 def cluster_of(nodes: int, keys: str = "") -> str:
@@ -91,7 +93,7 @@ def all_members_of_a_store_in_one_zone(_: int) -> Case:
     profile = 'fargate_profiles = [{ name = "data", selectors = [{ namespace = "data" }] }]\n'
     store = ', { name = "db", namespace = "data", replicas = %d, availability = "failover", failover_time = "10s" }'
     tables = scenario(ZONE_A.replace('"a"', '"every"')).replace("true", '{ other = "2m" }')
-    return Case("run", tables + web(3, store % 2), tables + web(3, store % 9), profile)
+    return Case("run", tables + web(3, store % 2), tables + web(3, store % 9), profile, fewest_runs=2)
 
 
 KINDS: list[Callable[[int], Case]] = [
@@ -122,7 +124,7 @@ def check(program: Path, seed: int, seeds: int = 10) -> list[str]:
     case, draw, problems = KINDS[seed % len(KINDS)](nodes), random.Random(seed), []
     cluster = cluster_of(nodes, case.cluster)
     for index, simulation_seed in enumerate(draw.sample(range(1, 10_000), seeds)):
-        runs = "" if index % 5 == 1 else f" --replications {draw.choice([1, 2, 3, 6])}"
+        runs = "" if index % 5 == 1 else f" --replications {max(case.fewest_runs, draw.choice([1, 2, 3, 6]))}"
         command = f"{case.command} --seed {simulation_seed}{runs}"
         if verdict(program, command, case.weak + cluster) not in ("missed", "open"):
             problems.append(f"{nodes} nodes, {command}: the weak cluster passes")
