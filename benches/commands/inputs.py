@@ -24,7 +24,12 @@ managedNodeGroups:
 
 def zone_spread(path: Path, autoscaler: str, nodes: int, pods_per_node: int) -> None:
     """Writes a scenario in which ten Deployments with a required zone spread grow from nothing to `nodes` nodes."""
-    lines = ['duration = "60m"', "replications = 1", f'autoscaler = {{ kind = "{autoscaler}" }}']
+    lines = [
+        'duration = "60m"',
+        "replications = 1",
+        "service_limits = false",
+        f'autoscaler = {{ kind = "{autoscaler}" }}',
+    ]
     lines += ['network.family = "IPv6"', 'parameters.control_plane.tier = "8xl"']
     for index in range(10):
         lines += ["[[deployments]]", f'name = "web-{index}"', "replicas = 0", "zone_skew = 1"]

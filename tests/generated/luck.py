@@ -81,7 +81,9 @@ def single_replica_on_a_share_of_nodes(nodes: int) -> Case:
 
 def primary_in_one_zone(_: int) -> Case:
     database = 'dependencies = [{ name = "db", type = "%s" }]\ncalls = [{ from = "web", to = "db" }]\n'
-    return Case("run", scenario(ZONE_A) + web(3) + database % "rds", scenario(ZONE_A) + web(3) + database % "rds-multi-az")
+    return Case(
+        "run", scenario(ZONE_A) + web(3) + database % "rds", scenario(ZONE_A) + web(3) + database % "rds-multi-az"
+    )
 
 
 def fargate_pods_in_one_zone(_: int) -> Case:
